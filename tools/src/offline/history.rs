@@ -77,6 +77,23 @@ pub struct LastRestore {
     pub copy_epoch: Epoch,
 }
 
+impl LastRestore {
+    /// The restore that has begun `epoch`, if that follows a copy with this end. Elections do not skip that many epochs.
+    pub(crate) fn after(copy_epoch: Epoch, copy_end: Offset, epoch: Epoch) -> Option<LastRestore> {
+        (epoch.0.saturating_sub(copy_epoch.0) >= EPOCH_DISTANCE).then_some(LastRestore {
+            epoch,
+            copy_end,
+            copy_epoch,
+        })
+    }
+
+    /// True if a log that ends here is from before this restore, but newer than its copy.
+    pub(crate) fn leaves_out(&self, (epoch, end): (Epoch, Offset)) -> bool {
+        let is_restored_too = epoch.0.saturating_sub(self.copy_epoch.0) >= EPOCH_DISTANCE;
+        (epoch, end) > (self.copy_epoch, self.copy_end) && !is_restored_too
+    }
+}
+
 /// The epochs of a log.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
@@ -109,14 +126,8 @@ impl History {
 
     /// Returns the restores of this log, oldest first, except those whose records are only in a snapshot.
     pub fn restores(&self) -> Vec<LastRestore> {
-        // Elections do not skip that many epochs.
-        let is_restore = |pair: &&[Span]| pair[1].epoch.0.saturating_sub(pair[0].epoch.0) >= EPOCH_DISTANCE;
-        let restore = |pair: &[Span]| LastRestore {
-            epoch: pair[1].epoch,
-            copy_end: pair[1].first,
-            copy_epoch: pair[0].epoch,
-        };
-        self.spans().windows(2).filter(is_restore).map(restore).collect()
+        let restore = |pair: &[Span]| LastRestore::after(pair[0].epoch, pair[1].first, pair[1].epoch);
+        self.spans().windows(2).filter_map(restore).collect()
     }
 
     /// Returns how this log is related to another one. [`relation`](super::relation) also compares all batches and the topics.
@@ -189,11 +200,9 @@ impl History {
 
     /// The end of the copy from which this log was restored, if the other log is newer than that copy.
     fn restored_without(&self, other: &History) -> Option<Offset> {
-        let (epoch, end) = other.position();
-        let restore = self.restores().into_iter().find(|restore| restore.epoch > epoch)?;
-        let is_restored_too = epoch.0.saturating_sub(restore.copy_epoch.0) >= EPOCH_DISTANCE;
-        ((epoch, end) > (restore.copy_epoch, restore.copy_end) && !is_restored_too)
-            .then_some(restore.copy_end)
+        let position = other.position();
+        let restore = self.restores().into_iter().find(|restore| restore.epoch > position.0)?;
+        restore.leaves_out(position).then_some(restore.copy_end)
     }
 
     /// Where the other log has a restore of its own, with a lower epoch, and with records that this one lacks. Which of two restores has the

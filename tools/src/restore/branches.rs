@@ -1,12 +1,13 @@
 //! The copies whose last states count for a fit.
 //!
 //! Usually that is only the newest one. But if Kafka has truncated a log and continued it, the cluster has run on two branches. A topic may
-//! have got a longer retention on either of them.
+//! have got a longer retention on either of them. The same holds if an earlier restore has left out records.
 
-use super::choice::{ReplacedLog, replaced_logs};
+use super::choice::{KnownLog, replaced_logs};
 use super::copy::LogCopy;
 use super::request::RestoreRequest;
-use crate::offline::{Comparison, History, Relation};
+use crate::offline::{Comparison, History, LastRestore, Relation};
+use kraftlog_core::Offset;
 
 /// The copy that goes furthest on each branch.
 pub(super) struct BranchEnds<'a> {
@@ -26,8 +27,10 @@ impl<'a> BranchEnds<'a> {
         };
         let own_branch = with(|both| both.relation == Relation::Behind).chain([chosen]);
 
+        let left_out = chosen.last_restore().into_iter().flat_map(|restore| left_out_by(restore, compared));
+
         let mut branches = Vec::new();
-        for copy in own_branch.chain(with(|both| both.is_truncated)) {
+        for copy in own_branch.chain(with(|both| both.is_truncated)).chain(left_out) {
             if !branches.iter().chain([&newest]).any(|end| continues(end, copy)) {
                 branches.push(copy);
             }
@@ -40,9 +43,13 @@ impl<'a> BranchEnds<'a> {
     pub(super) fn unread_branches(
         &self,
         request: &'a RestoreRequest,
-    ) -> impl Iterator<Item = ReplacedLog<'a>> {
-        replaced_logs(request, self.newest)
-            .filter(|log| !self.branches.iter().any(|end| has_last_record(end, log.history)))
+    ) -> impl Iterator<Item = (KnownLog<'a>, Offset)> {
+        replaced_logs(request, self.newest).filter(|(log, _)| !self.is_in_branch(log.history))
+    }
+
+    /// True if one of the branches has the last record of this log.
+    pub(super) fn is_in_branch(&self, history: &History) -> bool {
+        self.branches.iter().any(|end| has_last_record(end, history))
     }
 }
 
@@ -52,6 +59,14 @@ pub(super) fn same_history<'a>(compared: &'a [(&LogCopy, Comparison)]) -> impl I
         .iter()
         .filter(|(_, both)| both.relation.may_be_one_history() || both.is_truncated)
         .map(|(other, _)| *other)
+}
+
+/// Those of them with records that a restore of the chosen copy has left out.
+pub(super) fn left_out_by<'a>(
+    restore: LastRestore,
+    compared: &'a [(&LogCopy, Comparison)],
+) -> impl Iterator<Item = &'a LogCopy> {
+    same_history(compared).filter(move |other| restore.leaves_out((other.last_epoch, other.end)))
 }
 
 /// True if the log of `copy` ends with the last record of `other`, or goes on after it.

@@ -211,7 +211,21 @@ impl LogCopy {
 
     /// The last restore of this log. `None` if there was none, or if its records are in a snapshot by now.
     pub fn last_restore(&self) -> Option<LastRestore> {
-        self.report.history.restores().pop()
+        self.report.history.restores().pop().or_else(|| self.restore_at_start())
+    }
+
+    /// The log may begin with a restore, for example after one to an earlier point. Only the snapshot before it shows that, and the
+    /// history lacks this snapshot if a fit has written a newer one.
+    fn restore_at_start(&self) -> Option<LastRestore> {
+        let first = self.report.history.starts.first()?;
+        let before = self.report.map.snapshots.iter().find(|id| id.end_offset == first.offset)?;
+
+        LastRestore::after(before.epoch, first.offset, first.epoch)
+    }
+
+    /// The last restore, if no controller has led the log since.
+    pub(super) fn unused_restore(&self) -> Option<LastRestore> {
+        self.last_restore().filter(|restore| restore.epoch == self.last_epoch)
     }
 
     /// Why records after its end are lost, or may be. A restore uses such a copy only on request.

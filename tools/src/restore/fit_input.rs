@@ -72,7 +72,7 @@ fn last_fit(summary: &FitSummary) -> LastFit {
         summary.topics.iter().filter_map(|topic| Some((topic.id.as_ref()?.parse().ok()?, topic.clone())));
     let open_topics = summary.open_topics.iter().flat_map(|open| open.topics.iter().cloned());
 
-    LastFit { topics: topics.collect(), open_topics: open_topics.collect() }
+    LastFit { epoch: Some(summary.epoch), topics: topics.collect(), open_topics: open_topics.collect() }
 }
 
 /// The ids that a broker can get from the files of this fit, or of an earlier one that it has not joined.

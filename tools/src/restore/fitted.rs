@@ -9,7 +9,7 @@ use super::fit_input;
 use super::json_file::{self, VERSION};
 use super::later::Later;
 use super::quorum::QuorumKind;
-use super::repetition::{fitted_brokers, named_end, options_hash};
+use super::repetition::{copy_ends, fitted_brokers, named_end, options_hash};
 use super::request::RestoreRequest;
 use super::settings_script::{SETTINGS_SCRIPT, ScriptPaths};
 use super::snapshot_state;
@@ -88,6 +88,7 @@ impl Fitted {
             has_guard: fit.has_guard(),
             open_topics: fit.report().open_topics.clone(),
             new_directory_ids: fit_input::given_ids(&input, &fit),
+            copy_ends: Some(copy_ends(request, whole)),
         };
 
         let log = std::path::absolute(request.config.metadata_dir().join(METADATA_PARTITION_DIR)).ok();

@@ -144,7 +144,9 @@ async fn unread_logs(
 
     for found in &request.copies {
         let goes_on = match &found.copy {
-            Ok(copy) if copy.loss().is_none() => last_change(copy) > position,
+            Ok(copy) if copy.loss().is_none() => {
+                last_change(copy) > position && !ends.is_in_branch(&copy.report.history)
+            }
             Ok(copy) => may_end_after(&copy.report, position) || copy.lost_end > Some(position.1),
             Err(_) => match read_directory(disk, &found.path).await {
                 Ok(directory) => may_end_after(&directory.report, position),
@@ -156,13 +158,17 @@ async fn unread_logs(
 
     for other in &request.elsewhere {
         let had_more = request.lost_ends.get(&other.name) > Some(&position.1);
-        names.extend(((other.last_epoch, other.end) > position || had_more).then(|| other.name.clone()));
+        let is_read = request.histories.get(&other.name).is_some_and(|history| ends.is_in_branch(history));
+        let goes_on = (other.last_epoch, other.end) > position && !is_read;
+        names.extend((goes_on || had_more).then(|| other.name.clone()));
     }
 
     // Records that were replaced before the restored end have a warning of their own.
     let mut from = position.1;
-    for log in ends.unread_branches(request).filter(|log| Some(log.from) >= restored_end) {
-        from = from.min(log.from);
+    for (log, replaced) in
+        ends.unread_branches(request).filter(|(_, replaced)| Some(*replaced) >= restored_end)
+    {
+        from = from.min(replaced);
         if !names.contains(&log.name) {
             names.push(log.name);
         }
@@ -172,10 +178,8 @@ async fn unread_logs(
 
 /// Where the changes of a cluster end in this copy. A restore that no controller has led has a high epoch, but knows only its own copy.
 fn last_change(copy: &LogCopy) -> (Epoch, Offset) {
-    match copy.last_restore() {
-        Some(restore) if restore.epoch == copy.last_epoch => (restore.copy_epoch, restore.copy_end),
-        _ => (copy.last_epoch, copy.end),
-    }
+    copy.unused_restore()
+        .map_or((copy.last_epoch, copy.end), |restore| (restore.copy_epoch, restore.copy_end))
 }
 
 /// The last state of each topic whose deletion one of the copies has. The newest copy comes first.

@@ -1,7 +1,8 @@
-//! Recognizes a restore with surveys that was made before, by hashes of the surveys and of the options.
+//! Recognizes a restore with surveys that was made before, by hashes of the surveys and of the options, and by the ends of its copies.
 //!
 //! The hashes are stored beside the restored log, so the same request must give the same hashes in every release.
 
+use super::branches::has_last_record;
 use super::broker::BrokerJoin;
 use super::copy::LogCopy;
 use super::error::RestoreError;
@@ -17,9 +18,10 @@ use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::{Epoch, NodeId, Offset};
 use kraftlog_io::Disk;
 use serde_json::json;
+use std::collections::BTreeSet;
 use twox_hash::XxHash64;
 
-/// True if the log of this node was restored with these surveys and options. Refuses surveys from before its controller ran.
+/// True if the log of this node was restored with these surveys, options, and records. Refuses surveys from before its controller ran.
 pub(super) async fn check_repetition(
     disk: &dyn Disk,
     request: &RestoreRequest,
@@ -39,7 +41,8 @@ pub(super) async fn check_repetition(
     // The hashes of 0.1.1 do not have the end of the named copy.
     let has_options =
         [named_end(request), None].into_iter().any(|end| options_hash(request, end) == summary.options_hash);
-    if summary.brokers == brokers && has_options && !may_differ && has_joined {
+    let has_same_input = summary.brokers == brokers && has_options && !has_new_records(request, &summary);
+    if has_same_input && !may_differ && has_joined {
         return Ok(true);
     }
 
@@ -49,14 +52,31 @@ pub(super) async fn check_repetition(
     }
 }
 
+/// True if a copy ends with a record from before the restore that none of its copies had. Such records can raise a retention, also if they
+/// are not restored.
+fn has_new_records(request: &RestoreRequest, summary: &FitSummary) -> bool {
+    let Some(ends) = &summary.copy_ends else { return false };
+    let is_known = |copy: &&LogCopy| copy.last_epoch >= Epoch(summary.epoch) || ends.contains(&end_of(copy));
+
+    let (known, others): (Vec<_>, Vec<_>) = request.usable().into_iter().partition(is_known);
+    others.iter().any(|other| !known.iter().any(|copy| has_last_record(copy, &other.report.history)))
+}
+
+/// `whole` is the chosen copy up to its end, or up to its damage.
+pub(super) fn copy_ends(request: &RestoreRequest, whole: &LogCopy) -> BTreeSet<(i32, i64)> {
+    request.usable().into_iter().chain([whole]).map(end_of).collect()
+}
+
+fn end_of(copy: &LogCopy) -> (i32, i64) {
+    (copy.last_epoch.0, copy.end.0)
+}
+
 /// A fit that no controller has run on may have been wrong, for example without one of the surveys. A new one begins before it.
 pub(super) async fn before_unused_fit(
     disk: &dyn Disk,
     copy: &LogCopy,
 ) -> Result<Option<Point>, RestoreError> {
-    let Some(restore) = copy.last_restore().filter(|restore| restore.epoch == copy.last_epoch) else {
-        return Ok(None);
-    };
+    let Some(restore) = copy.unused_restore() else { return Ok(None) };
 
     let is_fitted = FitSummary::read(disk, &copy.path).await?.is_some();
     Ok(is_fitted.then_some(Point::Offset(restore.copy_end - 1)))

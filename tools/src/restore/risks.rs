@@ -1,6 +1,6 @@
 //! Decides what an operator must know about a plan that is not refused. It does no I/O, and has no words for the operator.
 
-use super::choice::{ReplacedLog, replaced_logs};
+use super::choice::{KnownLog, replaced_logs};
 use super::copy::LogCopy;
 use super::fit::FitReport;
 use super::info_report::fields::OwnerRole;
@@ -170,9 +170,9 @@ fn warnings(
 /// The longest log whose last records the restored one replaces, unless the plan lists them as missing.
 fn replaced_records(plan: &RestorePlan, request: &RestoreRequest) -> Option<RestoreWarning> {
     // A restore to an earlier point takes the records after that point back in any case.
-    let ReplacedLog { name, copy, history, from } = replaced_logs(request, &plan.chosen)
-        .filter(|log| log.from < plan.chosen.end && !log.copy.is_some_and(|copy| is_listed(plan, copy)))
-        .max_by_key(|log| (log.history.position(), log.copy.is_some()))?;
+    let (KnownLog { name, copy, history }, from) = replaced_logs(request, &plan.chosen)
+        .filter(|(log, from)| *from < plan.chosen.end && !log.copy.is_some_and(|copy| is_listed(plan, copy)))
+        .max_by_key(|(log, _)| (log.history.position(), log.copy.is_some()))?;
 
     Some(RestoreWarning::ReplacedRecords { name, from, end: history.end, is_here: copy.is_some() })
 }

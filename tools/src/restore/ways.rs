@@ -1,7 +1,7 @@
 //! The five ways of a restore, each from its request to its plan. Everything that can be refused is refused here, before the first write.
 
 #[cfg(feature = "image")]
-use super::branches::{BranchEnds, same_history};
+use super::branches::{BranchEnds, left_out_by, same_history};
 use super::choice::{self, Extent};
 #[cfg(feature = "image")]
 use super::copy::LogCopy;
@@ -239,10 +239,14 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         choice::refuse_loss(disk, request, &whole, &compared, Extent::Part).await?;
 
         let cluster_id = self.cluster_id(&whole)?;
-        let mut chosen = self.state.go_back(disk, &whole, point).await;
-        let mut source = &whole;
+        // If no controller has led a restore, the cluster never had its records. Only a copy that it has left out has the points after its end.
+        let others = if request.older_copy.is_none() { &compared[..] } else { &[] };
+        let left_out = whole.unused_restore().and_then(|restore| left_out_by(restore, others).next());
+
+        let mut source = left_out.unwrap_or(&whole);
+        let mut chosen = self.state.go_back(disk, source, point).await;
         // The newest log may begin after the point.
-        for older in same_history(&compared).filter(|_| request.older_copy.is_none()) {
+        for older in left_out.map(|_| &whole).into_iter().chain(same_history(others)) {
             if !matches!(chosen, Err(RestoreError::NoSuchPoint { .. })) {
                 break;
             }

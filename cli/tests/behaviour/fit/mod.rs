@@ -13,6 +13,7 @@ mod modes;
 mod old_files;
 mod open_transactions;
 mod plan;
+mod repetition;
 mod rules;
 mod script;
 mod sources;

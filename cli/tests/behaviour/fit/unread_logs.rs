@@ -6,7 +6,7 @@ use kraftlog_codecs::metadata::NoOpRecord;
 const SEGMENT: &str = "__cluster_metadata-0/00000000000000000000.log";
 
 /// `older` ends with the returned offset. `backup` goes on, and raises a retention.
-fn history() -> (Cluster, i64) {
+pub(super) fn history() -> (Cluster, i64) {
     let mut cluster = Cluster::new();
     cluster.topic("audit", 1, &[&[11]]);
     cluster.config("audit", "retention.ms", "86400000");

@@ -81,33 +81,45 @@ pub(super) fn suspended(name: &str) -> &'static [(&'static str, &'static str)] {
     if Internal::of(name).is_some() { &SUSPENDED_SETTINGS[..1] } else { &SUSPENDED_SETTINGS }
 }
 
-pub(super) fn is_suspended(name: &str, configs: &TopicConfigs) -> bool {
+fn is_suspended(name: &str, configs: &TopicConfigs) -> bool {
     suspended(name)
         .iter()
         .all(|(key, suspended)| configs.get(*key).is_some_and(|value| value.as_str() == *suspended))
 }
 
-/// What ends the suspension of a topic that had `configs`. `before` is that of an earlier fit, which counts while its suspension lasts.
-pub(super) fn earlier(
-    name: &str,
-    configs: &TopicConfigs,
-    before: Option<&EarlierSettings>,
-) -> EarlierSettings {
-    let value = |key: &str| configs.get(key).map(ConfigValue::as_str);
-    let is_suspended = is_suspended(name, configs);
+/// The configs that a topic has in one state.
+pub(super) struct StateConfigs<'a> {
+    pub(super) configs: TopicConfigs,
+    /// What ends their suspension, if they are the result of an earlier fit.
+    pub(super) pending: Option<&'a EarlierSettings>,
+}
 
-    match before {
-        Some(before) if is_suspended => before.clone(),
-        // The copy was made during a suspension.
-        None if is_suspended && Internal::of(name).is_none() => EarlierSettings::new(),
-        _ => suspended(name)
-            .iter()
-            .map(|(key, _)| ((*key).to_owned(), value(key).map(str::to_owned)))
-            .collect(),
+impl<'a> StateConfigs<'a> {
+    /// `of_fit` is from an earlier fit. It counts while its suspension lasts.
+    pub(super) fn new(
+        name: &str,
+        configs: TopicConfigs,
+        of_fit: Option<&'a EarlierSettings>,
+    ) -> StateConfigs<'a> {
+        StateConfigs { pending: of_fit.filter(|_| is_suspended(name, &configs)), configs }
+    }
+
+    /// What ends the suspension of a topic that had these configs.
+    pub(super) fn earlier(&self, name: &str) -> EarlierSettings {
+        let value = |key: &str| self.configs.get(key).map(|value| value.as_str().to_owned());
+
+        match self.pending {
+            Some(pending) => pending.clone(),
+            // The copy was made during a suspension.
+            None if is_suspended(name, &self.configs) && Internal::of(name).is_none() => {
+                EarlierSettings::new()
+            }
+            None => suspended(name).iter().map(|(key, _)| ((*key).to_owned(), value(key))).collect(),
+        }
     }
 }
 
-/// The same for a topic that only the disks know. The default retention of the brokers would be a guess, so it keeps all records.
+/// What ends the suspension of a topic that only the disks know. The default retention of the brokers would be a guess, so it keeps all records.
 pub(super) fn earlier_of_adopted(name: &str) -> EarlierSettings {
     let own = (Internal::of(name) == Some(Internal::Transactions)).then(|| "false".to_owned());
     EarlierSettings::from([(UNCLEAN_ELECTION.to_owned(), own)])

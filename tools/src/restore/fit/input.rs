@@ -47,6 +47,8 @@ pub struct FitInput<'a> {
 /// What the last restore of this controller has found. A slip may have interrupted its steps.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct LastFit {
+    /// That of the restore. `None` if there was none.
+    pub(crate) epoch: Option<i32>,
     pub(crate) topics: BTreeMap<Uuid, FittedTopic>,
     pub(crate) open_topics: BTreeSet<String>,
 }
@@ -116,6 +118,19 @@ pub struct TransactionChoice {
     pub partition: Option<String>,
     /// Commit or abort.
     pub outcome: TransactionOutcome,
+}
+
+impl LastFit {
+    /// The topic as this fit has left it, if `state` is its result, and no controller has led that since.
+    pub(super) fn topic_in(&self, state: &Image, id: Uuid) -> Option<&FittedTopic> {
+        self.topics.get(&id).filter(|_| self.epoch == Some(state.provenance().epoch))
+    }
+
+    /// True if `state` has the topic only from this fit, which did not know its configs.
+    pub(super) fn has_adopted_without_configs(&self, state: &Image, id: Uuid) -> bool {
+        let follows_it = self.epoch.is_some_and(|epoch| epoch <= state.provenance().epoch);
+        follows_it && self.topics.get(&id).is_some_and(|topic| !topic.has_known_configs())
+    }
 }
 
 impl FitChoices {

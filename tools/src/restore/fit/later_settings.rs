@@ -10,7 +10,7 @@
 //! retention stays suspended, too. If the setting is never suspended, such as `delete.retention.ms`, the policy and the retention stay
 //! suspended in its place.
 
-use super::configs::{EarlierSettings, SUSPENDED_SETTINGS, TopicConfigs, UNCLEAN_ELECTION};
+use super::configs::{EarlierSettings, SUSPENDED_SETTINGS, StateConfigs, TopicConfigs, UNCLEAN_ELECTION};
 use kraftlog_image::effects::{CLEANUP_POLICY, RETENTION_SETTINGS, brokers_with_configs, may_delete_records};
 use kraftlog_image::{ConfigValue, Image};
 use std::collections::BTreeSet;
@@ -33,9 +33,7 @@ impl<'a> TwoStates<'a> {
 /// A topic in a later state.
 pub(super) struct LaterTopic<'a> {
     pub(super) states: &'a TwoStates<'a>,
-    pub(super) configs: TopicConfigs,
-    /// What ends its suspension, if the later state is the result of another fit.
-    pub(super) pending: Option<&'a EarlierSettings>,
+    pub(super) own: StateConfigs<'a>,
 }
 
 impl<'a> LaterTopic<'a> {
@@ -50,9 +48,9 @@ impl<'a> LaterTopic<'a> {
                 None => configs.get(key).map(ConfigValue::as_str),
             };
 
-            let later_own = match self.pending.and_then(|pending| pending.get(key)) {
+            let later_own = match self.own.pending.and_then(|pending| pending.get(key)) {
                 Some(value) => value.as_deref(),
-                None => self.configs.get(key).map(ConfigValue::as_str),
+                None => self.own.configs.get(key).map(ConfigValue::as_str),
             };
 
             let pair = |broker: &Option<i32>| {

@@ -178,6 +178,11 @@ impl FittedTopic {
         !self.is_internal
             && SUSPENDED_SETTINGS.iter().any(|(key, _)| !self.earlier_settings.contains_key(*key))
     }
+
+    /// False if no log had it.
+    pub(super) fn has_known_configs(&self) -> bool {
+        !self.is_adopted || self.has_last_configs
+    }
 }
 
 /// A directory of which the cluster uses nothing, or not the end.

@@ -1,6 +1,6 @@
 //! One topic after the fit: its settings, the number of its partitions, and the number of their replicas.
 
-use super::configs::{self, EarlierSettings, Internal, TopicConfigs};
+use super::configs::{self, EarlierSettings, Internal, StateConfigs, TopicConfigs};
 use super::disks::Found;
 use super::doubt::Doubt;
 use super::fitter::{Fitter, TopicPast};
@@ -26,7 +26,9 @@ impl<'a> Fitter<'a> {
         let count = self.partition_count(name, topic)?;
         let past =
             TopicPast { is_undeleted: topic.is_undeleted(self.input, self.surveyed, name), has_namesake };
-        let configs = self.last_configs(name, topic);
+        let last = self.last_configs(name, topic);
+        let earlier_settings = self.earlier_settings(name, topic, last.as_ref());
+        let configs = last.map(|last| last.configs);
 
         let mut fitted = FittedTopic {
             name: name.to_owned(),
@@ -35,7 +37,7 @@ impl<'a> Fitter<'a> {
             id: Some(topic.id.to_string()),
             is_undeleted: past.is_undeleted,
             has_last_configs: topic.known.is_none() && configs.is_some(),
-            earlier_settings: self.earlier_settings(name, topic, configs.as_ref()),
+            earlier_settings,
             ..FittedTopic::default()
         };
         if fitted.is_adopted
@@ -71,20 +73,32 @@ impl<'a> Fitter<'a> {
     }
 
     /// Those in the copy, or else the last ones in any log. `None` if no log has the topic.
-    fn last_configs(&self, name: &str, topic: &Candidate<'_>) -> Option<TopicConfigs> {
-        let in_image =
-            |image: &Image| has_topic(image, name, topic).then(|| configs::configs_in(image, name));
+    fn last_configs(&self, name: &str, topic: &Candidate<'_>) -> Option<StateConfigs<'a>> {
+        let in_state =
+            |state: &Image| has_topic(state, name, topic).then(|| self.configs_in(state, name, topic));
 
-        // A later state may have this topic only from a fit that did not know its configs.
-        let last = self.input.last_fit.topics.get(&topic.id);
-        let has_own_configs = last.is_none_or(|last| !last.is_adopted || last.has_last_configs);
-        let in_later = |later: &Image| in_image(later).filter(|_| has_own_configs);
+        let in_later = |later: &Image| {
+            in_state(later).filter(|_| !self.input.last_fit.has_adopted_without_configs(later, topic.id))
+        };
 
         // A branch may have ended long before the deletion.
-        in_image(self.input.image)
+        in_state(self.input.image)
             .or_else(|| self.input.later.and_then(in_later))
-            .or_else(|| Some(self.input.before_deletion.get(&topic.id)?.configs.clone()))
+            .or_else(|| self.configs_at_deletion(name, topic))
             .or_else(|| self.input.branches.iter().copied().find_map(in_later))
+    }
+
+    /// `state` has the topic.
+    fn configs_in(&self, state: &Image, name: &str, topic: &Candidate<'_>) -> StateConfigs<'a> {
+        let of_last_fit = self.input.last_fit.topic_in(state, topic.id).map(|last| &last.earlier_settings);
+        let pending = of_last_fit.or(self.input.earlier_settings.get(name));
+
+        StateConfigs::new(name, configs::configs_in(state, name), pending)
+    }
+
+    fn configs_at_deletion(&self, name: &str, topic: &Candidate<'_>) -> Option<StateConfigs<'a>> {
+        let configs = self.input.before_deletion.get(&topic.id)?.configs.clone();
+        Some(StateConfigs::new(name, configs, self.input.earlier_settings.get(name)))
     }
 
     /// The number of partitions that a log has for a topic that the copy lacks.
@@ -100,10 +114,10 @@ impl<'a> Fitter<'a> {
         &mut self,
         name: &str,
         topic: &Candidate<'_>,
-        configs: Option<&TopicConfigs>,
+        last: Option<&StateConfigs<'_>>,
     ) -> EarlierSettings {
-        let Some(configs) = configs else { return configs::earlier_of_adopted(name) };
-        let mut earlier = configs::earlier(name, configs, self.input.earlier_settings.get(name));
+        let Some(last) = last else { return configs::earlier_of_adopted(name) };
+        let mut earlier = last.earlier(name);
 
         if Internal::of(name).is_some() {
             return earlier;
@@ -111,7 +125,7 @@ impl<'a> Fitter<'a> {
 
         let restored = earlier.clone();
         for later in self.in_later_states(name, topic) {
-            later.keep_as_much(configs, &mut earlier);
+            later.keep_as_much(&last.configs, &mut earlier);
         }
         if earlier != restored {
             self.report.topics_with_later_retention.push(name.to_owned());
@@ -122,15 +136,17 @@ impl<'a> Fitter<'a> {
     /// The topic in each later state. Where it is missing, it has the configs of its deletion.
     fn in_later_states<'s>(&'s self, name: &str, topic: &Candidate<'_>) -> Vec<LaterTopic<'s>> {
         let in_later = |states: &'s TwoStates<'s>| {
-            let configs = if has_topic(states.later, name, topic) {
-                configs::configs_in(states.later, name)
-            } else {
-                self.input.before_deletion.get(&topic.id)?.configs.clone()
-            };
+            if !has_topic(states.later, name, topic) {
+                return Some(LaterTopic { states, own: self.configs_at_deletion(name, topic)? });
+            }
 
-            let pending =
-                self.input.earlier_settings.get(name).filter(|_| configs::is_suspended(name, &configs));
-            Some(LaterTopic { states, configs, pending })
+            // If a fit did not know the configs, its result has only the suspension.
+            let is_known = self
+                .input
+                .last_fit
+                .topic_in(states.later, topic.id)
+                .is_none_or(FittedTopic::has_known_configs);
+            is_known.then(|| LaterTopic { states, own: self.configs_in(states.later, name, topic) })
         };
         self.states.iter().filter_map(in_later).collect()
     }

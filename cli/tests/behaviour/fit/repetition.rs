@@ -1,0 +1,181 @@
+//! The same restore with surveys once more, but with other copies.
+
+use super::cluster::*;
+use super::deleted_topic::topic;
+use super::unread_logs::history;
+use kraftlog_tools::restore::SUSPENDED_SETTINGS;
+use serde_json::Value;
+
+const SCRIPT: &str = "d1/__cluster_metadata-0/kraftlog.settings.sh";
+const SUMMARY: &str = "d1/__cluster_metadata-0/kraftlog.fit";
+const ONE_DAY: &str = "86400000";
+const THIRTY_DAYS: &str = "2592000000";
+
+fn restore(cluster: &Cluster, words: &str) -> Value {
+    serde_json::from_str(&succeeded(cluster.run(&format!("{words} --yes --output json")))).unwrap()
+}
+
+#[track_caller]
+fn assert_script_sets(cluster: &Cluster, retention_ms: &str) {
+    let script = String::from_utf8(cluster.place.read(SCRIPT)).unwrap();
+    assert!(script.contains(&format!("--topic audit --add-config retention.ms={retention_ms} ")), "{script}");
+}
+
+#[track_caller]
+fn assert_not_needed(cluster: &Cluster, words: &str) {
+    let before = cluster.place.tree();
+    cluster.run(&format!("{words} --yes")).expect(0, "Nothing to restore");
+    assert!(cluster.place.tree() == before);
+}
+
+#[test]
+fn one_more_copy_with_a_longer_retention_corrects_the_script() {
+    for is_point in [false, true] {
+        let (cluster, last) = history();
+        let first = format!(
+            "--older-copy older {}",
+            if is_point { format!("--at {}", last - 1) } else { String::new() }
+        );
+        restore(&cluster, &first);
+        assert_script_sets(&cluster, ONE_DAY);
+
+        let second = format!("{first} --from backup");
+        assert!(!flat(&succeeded(cluster.run(&second))).contains("is short again"));
+        restore(&cluster, &second);
+        assert_script_sets(&cluster, THIRTY_DAYS);
+
+        assert_not_needed(&cluster, &second);
+        assert_not_needed(&cluster, &first);
+    }
+}
+
+#[test]
+fn a_second_point_is_that_of_the_copy_and_not_one_among_the_records_of_the_first_restore() {
+    for later in [0, 2] {
+        let (cluster, last) = history();
+        restore(&cluster, &format!("--from older --at {}", last - 1));
+
+        let second = format!("--from older backup --at {}", last - 1 + later);
+        let plan = flat(&succeeded(cluster.run(&second)));
+        assert!(plan.contains("Chosen: backup") && !plan.contains("is short again"), "{plan}");
+
+        restore(&cluster, &second);
+        assert_script_sets(&cluster, THIRTY_DAYS);
+    }
+}
+
+#[test]
+fn a_log_that_a_point_has_left_out_counts_after_the_controller_has_run() {
+    let (cluster, last) = history();
+    let first = format!("--from older --at {}", last - 1);
+    restore(&cluster, &first);
+    cluster.elect();
+
+    BROKERS.iter().for_each(|id| cluster.replica(&format!("{id}a/audit-0"), 1, &[run(0, 20)]));
+    cluster.survey_all();
+    restore(&cluster, &format!("{first} --from backup"));
+    assert_script_sets(&cluster, THIRTY_DAYS);
+}
+
+#[test]
+fn the_whole_copy_after_a_point_is_refused_and_the_advice_restores_it() {
+    let (cluster, last) = history();
+    restore(&cluster, &format!("--from backup --at {}", last - 1));
+
+    let refusal = cluster.refusal("");
+    assert!(refusal.contains(&format!("backup has 3 records, from offset {last} on")), "{refusal}");
+    succeeded(cluster.place.shell(&format!("{} --yes", refusal.lines().last().unwrap())));
+    assert_script_sets(&cluster, THIRTY_DAYS);
+}
+
+/// Each of these restores removes `orders`, because no survey has it. The log of the second one begins with that restore.
+#[test]
+fn a_survey_that_two_restores_have_lacked_still_brings_its_topic_back() {
+    let mut cluster = Cluster::new();
+    cluster.topic("orders", 1, &[&[11]]);
+    cluster.config("orders", "max.message.bytes", "100");
+    cluster.replica("13a/orders-0", 1, &[run(0, 10)]);
+    cluster.topic("audit", 2, &[&[11]]);
+    cluster.replica("11a/audit-0", 2, &[run(0, 10)]);
+
+    [11, 12].iter().for_each(|id| drop(cluster.survey(*id)));
+    for words in ["--lost-broker 13", "--lost-broker 13 --drop-expired"] {
+        assert_eq!(cluster.restore(words)["fit"]["deletedTopics"][0], "orders");
+    }
+
+    cluster.rescue("");
+    assert_eq!(cluster.partition("orders", 0).0, 13);
+    assert_eq!(cluster.topic_config("orders", "max.message.bytes").as_deref(), Some("100"));
+}
+
+#[test]
+fn one_more_copy_is_refused_after_the_controller_has_run() {
+    let (cluster, _) = history();
+    restore(&cluster, "--older-copy older");
+    cluster.elect();
+
+    assert_not_needed(&cluster, "--older-copy older");
+    assert!(cluster.refusal("--older-copy older").contains("survey them again"));
+}
+
+#[test]
+fn one_more_copy_without_new_records_changes_nothing() {
+    let (cluster, last) = history();
+    let first = format!("--from backup --at {}", last - 1);
+    restore(&cluster, &first);
+    succeeded(cluster.place.shell("cp -r backup same && cp -r d1 restored"));
+
+    for copy in ["older", "same", "restored"] {
+        assert_not_needed(&cluster, &format!("{first} --from {copy}"));
+    }
+}
+
+#[test]
+fn a_restore_of_a_release_that_did_not_store_its_copies_is_not_repeated() {
+    let (cluster, last) = history();
+    let first = format!("--from backup --at {}", last - 1);
+    restore(&cluster, &first);
+
+    let mut summary: Value = serde_json::from_slice(&cluster.place.read(SUMMARY)).unwrap();
+    summary.as_object_mut().unwrap().remove("copyEnds").unwrap();
+    cluster.place.write(SUMMARY, summary.to_string());
+    assert_not_needed(&cluster, &first);
+}
+
+/// `late` is only in `backup`. The log of the first restore has both topics, but only with the suspended settings.
+#[test]
+fn a_second_restore_ends_the_suspension_as_if_its_copies_and_those_of_the_first_were_named_at_once() {
+    let with_late_topic = || {
+        let (mut cluster, _) = history();
+        cluster.topic("late", 2, &[&[12]]);
+        cluster.config("late", "cleanup.policy", "compact");
+        cluster.replica("12a/late-0", 2, &[run(0, 10)]);
+        cluster.survey_all();
+        cluster
+    };
+    let at_once = restore(&with_late_topic(), "--older-copy older --from backup");
+    assert_eq!(topic(&at_once, "late")["earlierSettings"]["cleanup.policy"], "compact");
+
+    for (first, second) in [("", "--from backup"), ("--from backup", ""), ("--from backup", "--from backup")]
+    {
+        let cluster = with_late_topic();
+        restore(&cluster, &format!("--older-copy older {first}"));
+        let report = restore(&cluster, &format!("--older-copy older {second} --drop-expired"));
+
+        for name in ["audit", "late"] {
+            let [settings, expected] =
+                [&report, &at_once].map(|report| &topic(report, name)["earlierSettings"]);
+            assert_eq!(settings, expected, "{name}: {first}, then {second}");
+        }
+    }
+}
+
+#[test]
+fn settings_of_an_operator_that_equal_the_suspension_are_not_taken_for_that_of_the_first_restore() {
+    let (mut cluster, _) = history();
+    SUSPENDED_SETTINGS.iter().for_each(|(key, value)| cluster.config("audit", key, value));
+    restore(&cluster, "--older-copy older");
+
+    let report = restore(&cluster, "--older-copy older --from backup");
+    assert_eq!(topic(&report, "audit")["earlierSettings"].get("retention.ms"), None, "it stays suspended");
+}
