@@ -115,8 +115,9 @@ impl<'a> Scope<'a> {
         if self.is_prefix { name.starts_with(self.name) } else { name == self.name }
     }
 
-    /// The name of a resource that has, in each of the `states`, only the ACLs that all resources of this scope have.
-    pub fn plain_name(self, states: &[&AclIndex<'_>]) -> Option<String> {
+    /// The name of a resource that has, in each of the `states`, only the ACLs that all resources of this scope have. `None` if ACLs
+    /// use up all names that are one character longer than the prefix.
+    pub fn example_name(self, states: &[&AclIndex<'_>]) -> Option<String> {
         if !self.is_prefix {
             return Some(self.name.to_owned());
         }

@@ -43,7 +43,7 @@ impl<'a> Examples<'a> {
         let topics = topics[topics.partition_point(|name| *name < scope.name)..].iter().take(TOPICS_MAX);
         let topics = topics.filter(|name| scope.has_name(name)).map(|name| (*name).to_owned());
 
-        topics.chain(scope.plain_name(&self.states)).collect()
+        topics.chain(scope.example_name(&self.states)).collect()
     }
 
     /// A request in `scope` that all of `acls` match, and that passes `test`.

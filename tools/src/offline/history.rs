@@ -79,7 +79,7 @@ pub struct LastRestore {
 
 impl LastRestore {
     /// The restore that has begun `epoch`, if that follows a copy with this end. Elections do not skip that many epochs.
-    pub(crate) fn after(copy_epoch: Epoch, copy_end: Offset, epoch: Epoch) -> Option<LastRestore> {
+    pub(crate) fn after((copy_epoch, copy_end): (Epoch, Offset), epoch: Epoch) -> Option<LastRestore> {
         (epoch.0.saturating_sub(copy_epoch.0) >= EPOCH_DISTANCE).then_some(LastRestore {
             epoch,
             copy_end,
@@ -87,7 +87,7 @@ impl LastRestore {
         })
     }
 
-    /// True if a log that ends here is from before this restore, but newer than its copy.
+    /// True if a log that ends here is newer than the copy of this restore, and has no restore after that copy.
     pub(crate) fn leaves_out(&self, (epoch, end): (Epoch, Offset)) -> bool {
         let is_restored_too = epoch.0.saturating_sub(self.copy_epoch.0) >= EPOCH_DISTANCE;
         (epoch, end) > (self.copy_epoch, self.copy_end) && !is_restored_too
@@ -126,7 +126,7 @@ impl History {
 
     /// Returns the restores of this log, oldest first, except those whose records are only in a snapshot.
     pub fn restores(&self) -> Vec<LastRestore> {
-        let restore = |pair: &[Span]| LastRestore::after(pair[0].epoch, pair[1].first, pair[1].epoch);
+        let restore = |pair: &[Span]| LastRestore::after((pair[0].epoch, pair[1].first), pair[1].epoch);
         self.spans().windows(2).filter_map(restore).collect()
     }
 

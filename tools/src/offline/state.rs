@@ -58,7 +58,6 @@ pub struct State {
     /// The offsets of the batch, if the point is inside one. The cluster never had such a state.
     pub split_batch: Option<Range<Offset>>,
     /// True if that batch adds or removes an ACL.
-    #[cfg_attr(not(feature = "image"), expect(dead_code, reason = "only a restore to a point reads it"))]
     pub(crate) split_batch_has_acls: bool,
 }
 

@@ -3,8 +3,8 @@
 //! Usually that is only the newest one. But if Kafka has truncated a log and continued it, the cluster has run on two branches. A topic may
 //! have got a longer retention on either of them. The same holds if an earlier restore has left out records.
 
-use super::choice::{KnownLog, replaced_logs};
 use super::copy::LogCopy;
+use super::known_logs::{KnownLog, replaced_logs};
 use super::request::RestoreRequest;
 use crate::offline::{Comparison, History, LastRestore, Relation};
 use kraftlog_core::Offset;
@@ -61,12 +61,23 @@ pub(super) fn same_history<'a>(compared: &'a [(&LogCopy, Comparison)]) -> impl I
         .map(|(other, _)| *other)
 }
 
-/// Those of them with records that a restore of the chosen copy has left out.
+/// The other copies with records that this restore of the chosen copy has left out.
 pub(super) fn left_out_by<'a>(
     restore: LastRestore,
     compared: &'a [(&LogCopy, Comparison)],
 ) -> impl Iterator<Item = &'a LogCopy> {
-    same_history(compared).filter(move |other| restore.leaves_out((other.last_epoch, other.end)))
+    let is_related =
+        |both: &Comparison| both.is_truncated || !matches!(both.relation, Relation::DifferentHistories(_));
+
+    compared
+        .iter()
+        .filter(move |(other, both)| is_related(both) && is_left_out(other, restore))
+        .map(|(other, _)| *other)
+}
+
+/// True if `copy` is from before this restore, but has later changes than the copy that was restored.
+pub(super) fn is_left_out(copy: &LogCopy, restore: LastRestore) -> bool {
+    copy.last_epoch < restore.epoch && copy.last_change() > (restore.copy_epoch, restore.copy_end)
 }
 
 /// True if the log of `copy` ends with the last record of `other`, or goes on after it.

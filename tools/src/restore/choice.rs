@@ -18,6 +18,7 @@ use crate::offline::{Comparison, EpochStart, Finding, History, NodeReport, Relat
 use kraftlog_codecs::epochs::EpochEntry;
 use kraftlog_core::Offset;
 use kraftlog_io::Disk;
+use std::cmp::Reverse;
 
 /// How much of the chosen copy is restored.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -95,7 +96,6 @@ pub(super) async fn refuse_loss(
 
     refuse_other_history(disk, request, newest, compared).await?;
     if extent == Extent::Whole {
-        refuse_left_out(request, newest)?;
         refuse_incomplete(newest)?;
         refuse_lost_elsewhere(request, newest)?;
         refuse_newer_elsewhere(request, newest)?;
@@ -154,25 +154,8 @@ async fn refuse_other_history(
     Ok(())
 }
 
-/// Refuses a restored log that no controller has led, if another log is newer than the copy from which it was made. The relation of
-/// the two logs does not show that if the restored one begins with its restore.
-fn refuse_left_out(request: &RestoreRequest, newest: &LogCopy) -> Result<(), RestoreError> {
-    let Some(restore) = newest.unused_restore() else { return Ok(()) };
-    let Some(log) = all_logs(request, newest).find(|log| restore.leaves_out(log.history.position())) else {
-        return Ok(());
-    };
-
-    Err(RestoreError::RestoredFromOlder {
-        here: newest.path.clone(),
-        name: log.name,
-        other: log.copy.map(|copy| copy.path.clone()),
-        from: restore.copy_end.min(log.history.end),
-        to: log.history.end,
-    })
-}
-
 /// The copies on other machines that may be of the same cluster as `copy`, and whose epochs are known.
-fn histories_elsewhere<'a>(
+pub(super) fn histories_elsewhere<'a>(
     request: &'a RestoreRequest,
     copy: &'a LogCopy,
 ) -> impl Iterator<Item = (&'a CopyPosition, &'a History)> {
@@ -181,39 +164,6 @@ fn histories_elsewhere<'a>(
         .iter()
         .filter(|other| other.cluster_id.is_none() || other.cluster_id == copy.report.cluster_id)
         .filter_map(|other| Some((other, request.histories.get(&other.name)?)))
-}
-
-/// A usable copy, or a log on another machine.
-pub(super) struct KnownLog<'a> {
-    pub(super) name: String,
-    /// `None` if it is on another machine.
-    pub(super) copy: Option<&'a LogCopy>,
-    pub(super) history: &'a History,
-}
-
-/// Those that may be of the same cluster as `copy`. The ones on this machine come first, beginning with the newest.
-fn all_logs<'a>(request: &'a RestoreRequest, copy: &'a LogCopy) -> impl Iterator<Item = KnownLog<'a>> {
-    let here = request.usable().into_iter().map(|copy| KnownLog {
-        name: copy.path.display().to_string(),
-        copy: Some(copy),
-        history: &copy.report.history,
-    });
-    let elsewhere = histories_elsewhere(request, copy).map(|(other, history)| KnownLog {
-        name: other.name.clone(),
-        copy: None,
-        history,
-    });
-
-    here.chain(elsewhere)
-}
-
-/// The logs in place of whose last records `newer` has a later epoch, each with the first of these offsets.
-pub(super) fn replaced_logs<'a>(
-    request: &'a RestoreRequest,
-    newer: &'a LogCopy,
-) -> impl Iterator<Item = (KnownLog<'a>, Offset)> {
-    all_logs(request, newer)
-        .filter_map(|log| newer.report.history.replaces(log.history).map(|from| (log, from)))
 }
 
 /// Refuses if the files of another directory prove that it had records that the newest copy lacks.
@@ -341,7 +291,10 @@ pub(super) async fn missing(
     let has_more = |(other, both): &&(&LogCopy, Comparison)| {
         (other.last_epoch, other.end) > (chosen.last_epoch, chosen.end) || !both.relation.may_be_one_history()
     };
-    let Some((newer, both)) = compared.iter().find(has_more) else { return Ok(None) };
+    let rank = |(other, _): &&(&LogCopy, Comparison)| {
+        (Reverse(other.last_change()), other.unused_restore().is_some())
+    };
+    let Some((newer, both)) = compared.iter().filter(has_more).min_by_key(rank) else { return Ok(None) };
 
     Ok(Some(difference(disk, newer, chosen, state, both.relation).await?))
 }

@@ -220,12 +220,18 @@ impl LogCopy {
         let first = self.report.history.starts.first()?;
         let before = self.report.map.snapshots.iter().find(|id| id.end_offset == first.offset)?;
 
-        LastRestore::after(before.epoch, first.offset, first.epoch)
+        LastRestore::after((before.epoch, first.offset), first.epoch)
     }
 
     /// The last restore, if no controller has led the log since.
     pub(super) fn unused_restore(&self) -> Option<LastRestore> {
         self.last_restore().filter(|restore| restore.epoch == self.last_epoch)
+    }
+
+    /// Where the changes of the cluster end. An unused restore has a high epoch, but knows only its own copy.
+    pub(super) fn last_change(&self) -> (Epoch, Offset) {
+        self.unused_restore()
+            .map_or((self.last_epoch, self.end), |restore| (restore.copy_epoch, restore.copy_end))
     }
 
     /// Why records after its end are lost, or may be. A restore uses such a copy only on request.

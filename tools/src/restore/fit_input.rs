@@ -26,8 +26,7 @@ pub(super) async fn read<'a>(
     input.choices = request.choices.clone();
     input.is_earlier_state = matches!(request.source, RestoreSource::At(_));
     input.authorization = Authorization::of(&request.config);
-    input.later = later.newest.image();
-    input.branches = later.branch_images().map(|(_, image)| image).collect();
+    (input.later, input.branches) = later.images();
 
     let newest = request.usable().into_iter().take(1).chain([whole]).flat_map(|copy| copy.brokers.keys());
     input.other_brokers = newest.map(|id| id.0).chain(request.other_brokers.iter().map(|id| id.0)).collect();
@@ -44,8 +43,7 @@ pub(super) async fn read<'a>(
     removals.await?;
 
     let mut replicas = request.surveys.iter().flat_map(Survey::replicas);
-    let has_later = input.later.is_some() || !input.branches.is_empty();
-    let is_earlier = input.is_earlier_state || (request.older_copy.is_some() && has_later);
+    let is_earlier = input.is_earlier_state || (request.older_copy.is_some() && later.has_log());
     if is_earlier || !input.choices.undelete.is_empty() || replicas.any(Replica::is_set_aside) {
         input.before_deletion = later::deleted_topics(disk, &request.usable()).await?;
     }
@@ -59,7 +57,7 @@ pub(super) async fn read<'a>(
     }
 
     let own = FitSummary::read(disk, request.config.metadata_dir()).await?;
-    input.last_fit = own.as_ref().map(last_fit).unwrap_or_default();
+    input.last_fit = own.as_ref().map(|own| last_fit(own, request.own_copy())).unwrap_or_default();
     input.guard = Some(GuardRequest {
         restored_node: request.config.node_id().0,
         earlier_ids: own.map(|own| own.new_directory_ids).unwrap_or_default(),
@@ -67,12 +65,17 @@ pub(super) async fn read<'a>(
     Ok(input)
 }
 
-fn last_fit(summary: &FitSummary) -> LastFit {
+fn last_fit(summary: &FitSummary, log: Option<&LogCopy>) -> LastFit {
     let topics =
         summary.topics.iter().filter_map(|topic| Some((topic.id.as_ref()?.parse().ok()?, topic.clone())));
     let open_topics = summary.open_topics.iter().flat_map(|open| open.topics.iter().cloned());
 
-    LastFit { epoch: Some(summary.epoch), topics: topics.collect(), open_topics: open_topics.collect() }
+    LastFit {
+        epoch: summary.epoch,
+        is_unused: log.is_some_and(|log| log.last_epoch.0 == summary.epoch),
+        topics: topics.collect(),
+        open_topics: open_topics.collect(),
+    }
 }
 
 /// The ids that a broker can get from the files of this fit, or of an earlier one that it has not joined.

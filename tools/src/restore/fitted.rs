@@ -9,7 +9,7 @@ use super::fit_input;
 use super::json_file::{self, VERSION};
 use super::later::Later;
 use super::quorum::QuorumKind;
-use super::repetition::{copy_ends, fitted_brokers, named_end, options_hash};
+use super::repetition::{fitted_brokers, log_ends, named_end, options_hash};
 use super::request::RestoreRequest;
 use super::settings_script::{SETTINGS_SCRIPT, ScriptPaths};
 use super::snapshot_state;
@@ -74,7 +74,7 @@ impl Fitted {
         input.random = wanted.random;
 
         let fit = fit(&input).map_err(RestoreError::Fit)?;
-        let later_end = later.newest.image().map(|later| later.provenance().end_offset);
+        let later_end = input.later.map(|later| later.provenance().end_offset);
         let summary = FitSummary {
             version: VERSION,
             epoch: epoch.0,
@@ -88,7 +88,7 @@ impl Fitted {
             has_guard: fit.has_guard(),
             open_topics: fit.report().open_topics.clone(),
             new_directory_ids: fit_input::given_ids(&input, &fit),
-            copy_ends: Some(copy_ends(request, whole)),
+            log_ends: Some(log_ends(request)),
         };
 
         let log = std::path::absolute(request.config.metadata_dir().join(METADATA_PARTITION_DIR)).ok();

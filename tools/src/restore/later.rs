@@ -4,10 +4,11 @@
 
 use super::branches::BranchEnds;
 use super::copy::{LogCopy, read_directory};
-use super::error::CopyError;
+use super::error::{CopyError, RestoreError};
 use super::fit::{DeletedTopic, TopicConfigs, configs_in, copy_of};
 use super::reach::may_end_after;
 use super::request::RestoreRequest;
+use super::unused_fit::unused_fit_start;
 use crate::offline::{ChangeOptions, ChangeReader, Passage, Point, StateError, state_at};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::{Epoch, Offset};
@@ -19,30 +20,22 @@ use std::path::{Path, PathBuf};
 
 /// How far a copy can be replayed.
 #[derive(Debug, Clone)]
-pub(super) struct LastState {
+struct LastState {
     /// The state at its end, or before `unknown_from`.
-    pub(super) image: Option<Image>,
+    image: Option<Image>,
     /// Its first record that cannot be replayed, or is damaged or lost.
-    pub(super) unknown_from: Option<Offset>,
-}
-
-/// The last state that a copy has of the same cluster, if it is later than the restored one.
-#[derive(Debug, Clone)]
-pub(super) enum LaterState {
-    /// No copy goes on after the restored state.
-    Absent,
-    /// The restore takes back what differs in this state.
-    TakenBack(LastState),
-    /// The result of a fit that no controller has run on. That fit may have known later configs that no other log has.
-    UnusedFit(LastState),
+    unknown_from: Option<Offset>,
 }
 
 /// All that a fit knows about the time after the restored state.
 #[derive(Debug, Clone)]
 pub(super) struct Later {
-    pub(super) newest: LaterState,
+    /// The last state that a copy has of the same cluster. The restore takes back what differs in it.
+    newest: Option<LastState>,
+    /// The result of a fit that no controller has led. That fit may have known later configs that no other log has.
+    unused_fit: Option<LastState>,
     /// The logs that the newest one does not continue, each with its last state.
-    pub(super) branches: Vec<(PathBuf, LastState)>,
+    branches: Vec<(PathBuf, LastState)>,
     pub(super) unread: Option<UnreadLogs>,
 }
 
@@ -54,53 +47,66 @@ pub(super) struct UnreadLogs {
     pub(super) names: Vec<String>,
 }
 
-impl LaterState {
-    /// The state from which a fit takes later configs.
-    pub(super) fn image(&self) -> Option<&Image> {
-        self.last()?.image.as_ref()
-    }
-
-    /// The same, unless the cluster never had it.
-    pub(super) fn taken_back(&self) -> Option<&Image> {
-        match self {
-            LaterState::TakenBack(last) => last.image.as_ref(),
-            LaterState::Absent | LaterState::UnusedFit(_) => None,
-        }
-    }
-
-    fn last(&self) -> Option<&LastState> {
-        match self {
-            LaterState::Absent => None,
-            LaterState::TakenBack(last) | LaterState::UnusedFit(last) => Some(last),
-        }
-    }
-}
-
 impl Later {
     /// For a restore without a copy.
     pub(super) const NOTHING: Later =
-        Later { newest: LaterState::Absent, branches: Vec::new(), unread: None };
+        Later { newest: None, unused_fit: None, branches: Vec::new(), unread: None };
 
-    /// `newest` is the last state of `ends.newest`.
+    /// `is_whole_newest` is true if the restore takes `ends.newest`, and no earlier point of it.
     pub(super) async fn read(
         disk: &dyn Disk,
         request: &RestoreRequest,
-        newest: LaterState,
         ends: &BranchEnds<'_>,
         restored_end: Option<Offset>,
-    ) -> Result<Later, IoError> {
-        let mut branches = Vec::new();
-        for copy in &ends.branches {
-            branches.push((copy.path.clone(), last_state(disk, copy, restored_end).await?));
+        is_whole_newest: bool,
+    ) -> Result<Later, RestoreError> {
+        let mut later =
+            Later { unread: unread_logs(disk, request, ends, restored_end).await?, ..Later::NOTHING };
+        let mut branches = ends.branches.clone();
+
+        let newest = match unused_fit_start(disk, ends.newest).await? {
+            None => (!is_whole_newest).then_some((ends.newest, Point::End)),
+            Some(start) => {
+                later.unused_fit = Some(last_state(disk, ends.newest, Point::End, restored_end).await?);
+
+                match take_newest(&mut branches, ends.newest.last_change()) {
+                    Some(left_out) => Some((left_out, Point::End)),
+                    None => (restored_end < Some(start)).then_some((ends.newest, Point::Offset(start - 1))),
+                }
+            }
+        };
+        if let Some((copy, point)) = newest {
+            later.newest = Some(last_state(disk, copy, point, restored_end).await?);
         }
 
-        Ok(Later { newest, branches, unread: unread_logs(disk, request, ends, restored_end).await? })
+        for copy in branches {
+            later.branches.push((copy.path.clone(), last_state(disk, copy, Point::End, restored_end).await?));
+        }
+        Ok(later)
+    }
+
+    /// The newest one comes first.
+    fn states(&self) -> impl Iterator<Item = &LastState> {
+        self.newest.iter().chain(&self.unused_fit).chain(self.branches.iter().map(|(_, last)| last))
+    }
+
+    pub(super) fn has_log(&self) -> bool {
+        self.states().next().is_some()
+    }
+
+    /// The state from which a fit first takes later configs, and the others.
+    pub(super) fn images(&self) -> (Option<&Image>, Vec<&Image>) {
+        let mut newest = self.newest.iter().chain(&self.unused_fit).filter_map(|last| last.image.as_ref());
+        (newest.next(), newest.chain(self.branch_images().map(|(_, image)| image)).collect())
+    }
+
+    pub(super) fn taken_back(&self) -> Option<&Image> {
+        self.newest.as_ref()?.image.as_ref()
     }
 
     /// The record at which one of the states stops, although its log goes on.
     pub(super) fn stopped_at(&self) -> Option<Offset> {
-        let branches = self.branches.iter().map(|(_, last)| last);
-        self.newest.last().into_iter().chain(branches).find_map(|last| last.unknown_from)
+        self.states().find_map(|last| last.unknown_from)
     }
 
     pub(super) fn branch_images(&self) -> impl Iterator<Item = (&Path, &Image)> {
@@ -108,13 +114,25 @@ impl Later {
     }
 }
 
+/// Removes the newest log that the cluster has written, if it ends after `position`.
+fn take_newest<'a>(logs: &mut Vec<&'a LogCopy>, position: (Epoch, Offset)) -> Option<&'a LogCopy> {
+    let newer = logs
+        .iter()
+        .enumerate()
+        .filter(|(_, log)| log.unused_restore().is_none() && log.last_change() > position);
+    let (index, _) = newer.max_by_key(|(_, log)| log.last_change())?;
+
+    Some(logs.remove(index))
+}
+
 /// `restored_end` is the end of the state that is restored. If the copy gives no state, nothing is known from there on.
-pub(super) async fn last_state(
+async fn last_state(
     disk: &dyn Disk,
     copy: &LogCopy,
+    end: Point,
     restored_end: Option<Offset>,
 ) -> Result<LastState, IoError> {
-    let mut state = state_at(disk, &copy.path, Point::End, &|_| {}).await;
+    let mut state = state_at(disk, &copy.path, end, &|_| {}).await;
     let stopped_at = match &state {
         Err(StateError::Replay { source, .. }) => Some(Offset(source.offset)),
         Err(StateError::Missing { offsets, .. }) => Some(offsets.start),
@@ -139,13 +157,13 @@ async fn unread_logs(
     ends: &BranchEnds<'_>,
     restored_end: Option<Offset>,
 ) -> Result<Option<UnreadLogs>, IoError> {
-    let position = last_change(ends.newest);
+    let position = ends.newest.last_change();
     let mut names = Vec::new();
 
     for found in &request.copies {
         let goes_on = match &found.copy {
             Ok(copy) if copy.loss().is_none() => {
-                last_change(copy) > position && !ends.is_in_branch(&copy.report.history)
+                copy.last_change() > position && !ends.is_in_branch(&copy.report.history)
             }
             Ok(copy) => may_end_after(&copy.report, position) || copy.lost_end > Some(position.1),
             Err(_) => match read_directory(disk, &found.path).await {
@@ -174,12 +192,6 @@ async fn unread_logs(
         }
     }
     Ok((!names.is_empty()).then_some(UnreadLogs { from, names }))
-}
-
-/// Where the changes of a cluster end in this copy. A restore that no controller has led has a high epoch, but knows only its own copy.
-fn last_change(copy: &LogCopy) -> (Epoch, Offset) {
-    copy.unused_restore()
-        .map_or((copy.last_epoch, copy.end), |restore| (restore.copy_epoch, restore.copy_end))
 }
 
 /// The last state of each topic whose deletion one of the copies has. The newest copy comes first.

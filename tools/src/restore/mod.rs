@@ -20,9 +20,9 @@
 //! A copy may be older than the disks of the brokers. With their surveys (feature `image`), the restore brings back what these have:
 //!
 //! - `fit/`: from an image and surveys to records, without I/O; `fit_input`: what it gets; `fitting`, `fitted`: its place in a plan;
-//! - `repetition`: whether the node has the result of this fit already;
+//! - `repetition`: whether the node has the result of this fit already; `unused_fit`: what counts of a fit that no controller has led;
 //! - `source`, `snapshot_state`: an earlier point, or no copy at all; `split_batch`: the points that are refused;
-//! - `later`, `branches`: what the logs show beyond that state;
+//! - `later`, `branches`: what the logs show beyond that state; `known_logs`: the copies together with the logs on other machines;
 //! - `summary`, `settings_script`, `json_file`: the files beside the restored log;
 //! - `broker/`: what each broker does before its start (`BrokerJoin`); `ends`: whether the running cluster has all records.
 //!
@@ -91,6 +91,8 @@ mod install;
 #[cfg(feature = "image")]
 mod json_file;
 #[cfg(feature = "image")]
+mod known_logs;
+#[cfg(feature = "image")]
 mod later;
 mod missing;
 #[cfg(feature = "image")]
@@ -120,6 +122,8 @@ mod static_join;
 mod summary;
 mod target;
 mod transfer;
+#[cfg(feature = "image")]
+mod unused_fit;
 #[cfg(feature = "image")]
 mod warning;
 mod ways;

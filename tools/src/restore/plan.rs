@@ -104,7 +104,7 @@ impl RestorePlan {
 
     /// The last state that a copy has of this cluster, if an earlier one is restored with surveys. What differs is taken back.
     pub fn later_image(&self) -> Option<&kraftlog_image::Image> {
-        self.fitting.fitted()?.later.newest.taken_back()
+        self.fitting.fitted()?.later.taken_back()
     }
 
     /// The copies whose last records a newer log has replaced, each with its last state, if there are surveys. The cluster may have had

@@ -1,18 +1,18 @@
-//! Recognizes a restore with surveys that was made before, by hashes of the surveys and of the options, and by the ends of its copies.
+//! Recognizes a restore with surveys that was made before, by hashes of the surveys and of the options, and by the ends of its logs.
 //!
 //! The hashes are stored beside the restored log, so the same request must give the same hashes in every release.
 
 use super::branches::has_last_record;
 use super::broker::BrokerJoin;
-use super::copy::LogCopy;
 use super::error::RestoreError;
 use super::fit::FitChoices;
 use super::quorum::QuorumKind;
 use super::request::RestoreRequest;
 use super::source::RestoreSource;
+use super::static_join;
 use super::summary::{FitSummary, FittedBroker};
 use crate::offline::place::real_path;
-use crate::offline::{Point, Survey};
+use crate::offline::{History, Point, Survey};
 use crate::plan_id::PlanId;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::{Epoch, NodeId, Offset};
@@ -41,9 +41,14 @@ pub(super) async fn check_repetition(
     // The hashes of 0.1.1 do not have the end of the named copy.
     let has_options =
         [named_end(request), None].into_iter().any(|end| options_hash(request, end) == summary.options_hash);
-    let has_same_input = summary.brokers == brokers && has_options && !has_new_records(request, &summary);
-    if has_same_input && !may_differ && has_joined {
-        return Ok(true);
+    if summary.brokers == brokers && has_options && !may_differ && has_joined {
+        if !has_new_records(request, &summary) {
+            return Ok(true);
+        }
+        // The other controllers may have this log. The refusal advises to name it.
+        if own.ends_with_static_restore && request.older_copy.as_ref() != Some(&own.path) {
+            static_join::refuse_other_voters(request, own)?;
+        }
     }
 
     match brokers.iter().find(|broker| has_run && summary.brokers.contains(broker)) {
@@ -52,34 +57,32 @@ pub(super) async fn check_repetition(
     }
 }
 
-/// True if a copy ends with a record from before the restore that none of its copies had. Such records can raise a retention, also if they
+/// True if a log ends with a record from before the restore that none of its logs had. Such records can raise a retention, also if they
 /// are not restored.
 fn has_new_records(request: &RestoreRequest, summary: &FitSummary) -> bool {
-    let Some(ends) = &summary.copy_ends else { return false };
-    let is_known = |copy: &&LogCopy| copy.last_epoch >= Epoch(summary.epoch) || ends.contains(&end_of(copy));
+    let Some(ends) = &summary.log_ends else { return false };
+    let is_known = |(epoch, end): (Epoch, Offset)| {
+        epoch.0 >= summary.epoch || ends.range((epoch.0, end.0)..=(epoch.0, i64::MAX)).next().is_some()
+    };
 
-    let (known, others): (Vec<_>, Vec<_>) = request.usable().into_iter().partition(is_known);
-    others.iter().any(|other| !known.iter().any(|copy| has_last_record(copy, &other.report.history)))
+    let known =
+        Vec::from_iter(request.usable().into_iter().filter(|copy| is_known((copy.last_epoch, copy.end))));
+    let is_continued = |history: &History| known.iter().any(|copy| has_last_record(copy, history));
+    logs(request).any(|(end, history)| !is_known(end) && !history.is_some_and(is_continued))
 }
 
-/// `whole` is the chosen copy up to its end, or up to its damage.
-pub(super) fn copy_ends(request: &RestoreRequest, whole: &LogCopy) -> BTreeSet<(i32, i64)> {
-    request.usable().into_iter().chain([whole]).map(end_of).collect()
+pub(super) fn log_ends(request: &RestoreRequest) -> BTreeSet<(i32, i64)> {
+    logs(request).map(|((epoch, end), _)| (epoch.0, end.0)).collect()
 }
 
-fn end_of(copy: &LogCopy) -> (i32, i64) {
-    (copy.last_epoch.0, copy.end.0)
-}
+/// The end and the epochs of each usable copy, and of each log on another machine.
+fn logs(request: &RestoreRequest) -> impl Iterator<Item = ((Epoch, Offset), Option<&History>)> {
+    let here =
+        request.usable().into_iter().map(|copy| ((copy.last_epoch, copy.end), Some(&copy.report.history)));
+    let elsewhere =
+        request.elsewhere.iter().map(|log| ((log.last_epoch, log.end), request.histories.get(&log.name)));
 
-/// A fit that no controller has run on may have been wrong, for example without one of the surveys. A new one begins before it.
-pub(super) async fn before_unused_fit(
-    disk: &dyn Disk,
-    copy: &LogCopy,
-) -> Result<Option<Point>, RestoreError> {
-    let Some(restore) = copy.unused_restore() else { return Ok(None) };
-
-    let is_fitted = FitSummary::read(disk, &copy.path).await?.is_some();
-    Ok(is_fitted.then_some(Point::Offset(restore.copy_end - 1)))
+    here.chain(elsewhere)
 }
 
 pub(super) fn fitted_brokers(surveys: &[Survey]) -> Vec<FittedBroker> {

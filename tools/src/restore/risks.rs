@@ -1,10 +1,10 @@
 //! Decides what an operator must know about a plan that is not refused. It does no I/O, and has no words for the operator.
 
-use super::choice::{KnownLog, replaced_logs};
 use super::copy::LogCopy;
 use super::fit::FitReport;
 use super::info_report::fields::OwnerRole;
 use super::info_report::read::ReportFile;
+use super::known_logs::{KnownLog, replaced_logs};
 use super::plan::RestorePlan;
 use super::request::{CopyPosition, RestoreRequest};
 use super::source::RestoreSource;
@@ -184,7 +184,7 @@ fn unlisted_continuation(plan: &RestorePlan, request: &RestoreRequest) -> Option
         let history = &copy.report.history;
         copy.path != listed.path
             && history.relation(&plan.chosen.report.history) == Relation::Ahead
-            && listed.report.history.common_end(history) < copy.end
+            && listed.report.history.common_end(history) < copy.last_change().1
     };
 
     let copy = request.usable().into_iter().find(is_unlisted_continuation)?;

@@ -78,7 +78,7 @@ fn opens_a_resource(image: &Image, ends: &[Image]) -> bool {
             at_point.is_open(acl.resource_type, &name)
                 && at_ends.iter().all(|end| !end.is_open(acl.resource_type, &name))
         };
-        Scope::of(acl).plain_name(&states).is_none_or(is_open_only_at_point)
+        Scope::of(acl).example_name(&states).is_none_or(is_open_only_at_point)
     })
 }
 

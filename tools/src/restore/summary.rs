@@ -44,9 +44,9 @@ pub struct FitSummary {
     /// The ids that joins can give, also those of earlier restores that no broker has joined.
     #[serde(default)]
     pub(super) new_directory_ids: Vec<NewDirectoryId>,
-    /// The last epoch and the end offset of each usable copy that the restore had. `None` before release 0.1.3.
+    /// The last epoch and the end offset of each usable log that the restore knew. `None` before release 0.1.3.
     #[serde(default)]
-    pub(super) copy_ends: Option<BTreeSet<(i32, i64)>>,
+    pub(super) log_ends: Option<BTreeSet<(i32, i64)>>,
 }
 
 /// A broker with a survey.

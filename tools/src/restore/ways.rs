@@ -1,7 +1,7 @@
 //! The five ways of a restore, each from its request to its plan. Everything that can be refused is refused here, before the first write.
 
 #[cfg(feature = "image")]
-use super::branches::{BranchEnds, left_out_by, same_history};
+use super::branches::BranchEnds;
 use super::choice::{self, Extent};
 #[cfg(feature = "image")]
 use super::copy::LogCopy;
@@ -10,20 +10,22 @@ use super::error::RestoreError;
 use super::fitted::FitRequest;
 use super::fitting::Fitting;
 #[cfg(feature = "image")]
-use super::later::{Later, LaterState, last_state};
+use super::later::Later;
 #[cfg(feature = "image")]
 use super::not_understood::refuse_incomplete_state;
 use super::plan::RestorePlan;
 use super::planner::{Decision, Numbers, Planner, refuse_needless, refuse_needless_for_only_voter};
 use super::quorum::QuorumKind;
 #[cfg(feature = "image")]
-use super::repetition::{before_unused_fit, check_repetition};
+use super::repetition::check_repetition;
 use super::request::RestoreRequest;
 #[cfg(feature = "image")]
 use super::result::Replayed;
 #[cfg(feature = "image")]
 use super::source::{Rebuild, RestoreSource};
 use super::static_join;
+#[cfg(feature = "image")]
+use super::unused_fit::{go_back_in_cluster, refuse_left_out, sources_of_point, unused_fit_start};
 use crate::offline::Progress;
 #[cfg(feature = "image")]
 use crate::offline::{Point, StateError};
@@ -200,11 +202,9 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         choice::refuse_loss(disk, request, &whole, &compared, Extent::Whole).await?;
 
         let cluster_id = self.cluster_id(&whole)?;
-        let mut newest = LaterState::Absent;
-        let (chosen, replayed) = match before_unused_fit(disk, &whole).await? {
-            Some(point) => {
-                newest = LaterState::UnusedFit(last_state(disk, &whole, None).await?);
-                (self.state.go_back(disk, &whole, point).await?, Replayed::COMPLETE)
+        let (chosen, replayed) = match unused_fit_start(disk, &whole).await? {
+            Some(start) => {
+                (self.state.go_back(disk, &whole, Point::Offset(start - 1)).await?, Replayed::COMPLETE)
             }
             None => (whole.clone(), self.state.replay(disk, &whole).await?),
         };
@@ -212,6 +212,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
             refuse_needless(request)?;
         }
 
+        refuse_left_out(request, &whole)?;
         refuse_incomplete_state(disk, &whole, self.state.image()).await?;
         let mut decision = Decision::new(chosen, quorum, cluster_id, replayed);
         self.refuse_unusable(&decision).await?;
@@ -219,11 +220,8 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         decision.add_doubts_about_end(request);
 
         let ends = BranchEnds::of(&whole, &compared);
-        if ends.newest.path != whole.path {
-            newest = LaterState::TakenBack(last_state(disk, ends.newest, self.state.end()).await?);
-        }
-
-        let later = Later::read(disk, request, newest, &ends, self.state.end()).await?;
+        let later =
+            Later::read(disk, request, &ends, self.state.end(), ends.newest.path == whole.path).await?;
         self.fit(decision, &whole, later).await
     }
 
@@ -239,20 +237,16 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         choice::refuse_loss(disk, request, &whole, &compared, Extent::Part).await?;
 
         let cluster_id = self.cluster_id(&whole)?;
-        // If no controller has led a restore, the cluster never had its records. Only a copy that it has left out has the points after its end.
-        let others = if request.older_copy.is_none() { &compared[..] } else { &[] };
-        let left_out = whole.unused_restore().and_then(|restore| left_out_by(restore, others).next());
-
-        let mut source = left_out.unwrap_or(&whole);
-        let mut chosen = self.state.go_back(disk, source, point).await;
-        // The newest log may begin after the point.
-        for older in left_out.map(|_| &whole).into_iter().chain(same_history(others)) {
+        let sources = sources_of_point(&whole, if request.older_copy.is_none() { &compared } else { &[] });
+        let mut source = sources[0];
+        let mut chosen = go_back_in_cluster(disk, &mut self.state, source, point).await;
+        for next in &sources[1..] {
             if !matches!(chosen, Err(RestoreError::NoSuchPoint { .. })) {
                 break;
             }
-            match self.state.go_back(disk, older, point).await {
+            match go_back_in_cluster(disk, &mut self.state, next, point).await {
                 Err(RestoreError::NoSuchPoint { .. }) => {}
-                found => (chosen, source) = (found, older),
+                found => (chosen, source) = (found, next),
             }
         }
         // An empty state is before the first records, and a later point helps.
@@ -267,8 +261,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         let chosen = chosen?;
 
         let ends = BranchEnds::of(&whole, &compared);
-        let newest = LaterState::TakenBack(last_state(disk, ends.newest, self.state.end()).await?);
-        let later = Later::read(disk, request, newest, &ends, self.state.end()).await?;
+        let later = Later::read(disk, request, &ends, self.state.end(), false).await?;
 
         let decision = Decision::new(chosen, quorum, cluster_id, Replayed::COMPLETE);
         self.refuse_unusable(&decision).await?;

@@ -17,7 +17,7 @@ use kraftlog_io::BackendChoice;
 use serde_json::Value;
 
 /// Each is an offset with its position in the segment.
-const DELETION: (i64, usize) = (423, 31_567);
+pub(super) const DELETION: (i64, usize) = (423, 31_567);
 const LAST_NO_OPS: (i64, usize) = (619, 45_130);
 pub(super) const END: (i64, usize) = (621, 45_274);
 
@@ -34,7 +34,7 @@ pub(super) struct Branch<'a> {
 }
 
 /// Both logs are whole.
-fn with_backup() -> Stopped {
+pub(super) fn with_backup() -> Stopped {
     let cluster = Stopped::new("");
     succeeded(
         cluster.0.shell("rm 1/__cluster_metadata-0/*index 1/__cluster_metadata-0/*.snapshot; cp -r 1 backup"),
@@ -214,6 +214,23 @@ fn a_topic_gets_the_value_that_keeps_as_much_as_both_branches_or_stays_suspended
         assert_eq!(settings[KEY].as_str(), expected, "{settings}");
         assert_eq!(settings.get("cleanup.policy").is_some(), expected.is_some(), "{settings}");
     }
+}
+
+#[test]
+fn a_topic_that_stays_suspended_keeps_the_later_values_that_are_known_to_keep_more() {
+    const TOPIC: &str = "app-store-changelog";
+    const LAG: &str = "min.compaction.lag.ms";
+
+    let cluster = with_backup();
+    Branch::cut(&cluster, "1", END).set(TOPIC, LAG, Some("1000")).set(TOPIC, LAG, Some("5000")).set(
+        TOPIC,
+        "delete.retention.ms",
+        Some("1"),
+    );
+
+    let report = cluster.restore("--at 621");
+    assert_eq!(setting(&report, TOPIC, LAG), "5000");
+    assert_eq!(topic(&report, TOPIC)["earlierSettings"].get("cleanup.policy"), None);
 }
 
 #[test]

@@ -1,8 +1,11 @@
 //! The same restore with surveys once more, but with other copies.
 
+use super::branches::{Branch, DELETION, with_backup};
 use super::cluster::*;
-use super::deleted_topic::topic;
+use super::deleted_topic::{SURVEYS, Stopped, topic};
 use super::unread_logs::history;
+use crate::support::STATIC;
+use kraftlog_codecs::metadata::NoOpRecord;
 use kraftlog_tools::restore::SUSPENDED_SETTINGS;
 use serde_json::Value;
 
@@ -127,19 +130,24 @@ fn one_more_copy_without_new_records_changes_nothing() {
 
     for copy in ["older", "same", "restored"] {
         assert_not_needed(&cluster, &format!("{first} --from {copy}"));
+        assert_not_needed(&cluster, &first.replace("backup", copy));
     }
 }
 
 #[test]
-fn a_restore_of_a_release_that_did_not_store_its_copies_is_not_repeated() {
+fn a_restore_of_a_release_that_did_not_store_its_copies_is_repeated_only_on_request() {
     let (cluster, last) = history();
-    let first = format!("--from backup --at {}", last - 1);
+    let first = format!("--from older --at {}", last - 1);
     restore(&cluster, &first);
 
     let mut summary: Value = serde_json::from_slice(&cluster.place.read(SUMMARY)).unwrap();
-    summary.as_object_mut().unwrap().remove("copyEnds").unwrap();
+    summary.as_object_mut().unwrap().remove("logEnds").unwrap();
     cluster.place.write(SUMMARY, summary.to_string());
-    assert_not_needed(&cluster, &first);
+    assert_not_needed(&cluster, &format!("{first} --from backup"));
+
+    // The advice of the manual.
+    restore(&cluster, &format!("{first} --from backup --older-copy d1"));
+    assert_script_sets(&cluster, THIRTY_DAYS);
 }
 
 /// `late` is only in `backup`. The log of the first restore has both topics, but only with the suspended settings.
@@ -178,4 +186,129 @@ fn settings_of_an_operator_that_equal_the_suspension_are_not_taken_for_that_of_t
 
     let report = restore(&cluster, "--older-copy older --from backup");
     assert_eq!(topic(&report, "audit")["earlierSettings"].get("retention.ms"), None, "it stays suspended");
+}
+
+#[test]
+fn a_retention_that_the_first_restore_did_not_know_stays_unknown() {
+    let mut cluster = Cluster::new();
+    cluster.topic("audit", 1, &[&[11]]);
+    let point = cluster.record(0, NoOpRecord::default());
+    cluster.config("audit", "retention.ms", THIRTY_DAYS);
+    cluster.replica("11a/audit-0", 1, &[run(0, 10)]);
+    cluster.survey_all();
+
+    for more in ["", "--drop-expired"] {
+        let report = cluster.restore(&format!("--at {point} {more}"));
+        assert_eq!(topic(&report, "audit")["earlierSettings"].get("retention.ms"), None, "{more}");
+    }
+}
+
+#[test]
+fn no_point_is_among_the_records_of_an_unused_restore() {
+    for first in ["--from older", "--from older --at 5"] {
+        for second in ["--from older", "--older-copy d1"] {
+            let (cluster, last) = history();
+            restore(&cluster, first);
+
+            cluster.run(&format!("{second} --at {}", last + 2)).expect(5, "name an earlier point");
+            restore(&cluster, &format!("{second} --at 0s"));
+            assert_script_sets(&cluster, ONE_DAY);
+
+            let snapshots =
+                succeeded(cluster.place.shell("ls d1/__cluster_metadata-0/*-0000000001.checkpoint"));
+            assert_eq!(snapshots.lines().count(), 1, "the state is from the epoch of the copy");
+        }
+    }
+}
+
+#[test]
+fn a_point_before_a_restore_that_has_run_can_be_corrected() {
+    let (cluster, last) = history();
+    restore(&cluster, "--from backup");
+    cluster.elect();
+    succeeded(cluster.place.shell("mv d1 ran && mkdir d1"));
+
+    restore(&cluster, &format!("--from ran --at {}", last - 1));
+    let plan = succeeded(cluster.run(&format!("--from ran --at {last}")));
+    assert!(plan.contains(&format!("Chosen: ran, up to offset {last}")), "{plan}");
+}
+
+#[test]
+fn one_more_report_of_a_newer_log_gives_the_warning() {
+    let (cluster, last) = history();
+    let first = format!("--from older --at {}", last - 1);
+    restore(&cluster, &first);
+    cluster.place.write("report.json", succeeded(cluster.place.run(&["info", "backup", "--output", "json"])));
+
+    let plan = flat(&succeeded(cluster.run(&format!("{first} --from report.json"))));
+    assert!(plan.contains("may go on in report.json") && plan.contains("is short again"), "{plan}");
+}
+
+#[test]
+fn one_more_copy_makes_no_second_log_for_a_static_quorum_before_the_operator_has_read_why() {
+    let (cluster, _) = history();
+    cluster
+        .place
+        .write("F", STATIC.replace("voters=", "voters=2@ctrl-2.example:9093,3@ctrl-3.example:9093,"));
+    restore(&cluster, "--older-copy older --quorum static");
+
+    let refusal = cluster.refusal("--older-copy older --quorum static");
+    assert!(refusal.contains("you give the new log to all of them again"), "{refusal}");
+    let command = refusal.lines().rfind(|line| line.contains("--older-copy /")).unwrap();
+    succeeded(cluster.place.shell(&format!("{command} --yes")));
+    assert_script_sets(&cluster, THIRTY_DAYS);
+}
+
+/// The real cluster, whose controller has lost its disk. `older` ends before the deletion of `payments`, of a user, and of an ACL.
+fn real_cluster() -> Stopped {
+    let cluster = with_backup();
+    succeeded(cluster.0.shell("mv 1 older && mkdir 1 && rm -r 1?/__cluster_metadata-0"));
+    Branch::cut(&cluster, "older", DELETION);
+    cluster.survey();
+    cluster
+}
+
+#[test]
+fn after_an_unused_restore_a_plan_takes_back_and_keeps_the_same_as_on_an_empty_disk() {
+    for (first, second) in [
+        ("older --at 422", "older backup --at 422"),
+        ("older --at 400", "backup --at 430"),
+        ("backup --at 422", "backup --at 600"),
+        ("backup --at 422", "--older-copy backup"),
+        ("--older-copy older", "--older-copy older --from backup"),
+    ] {
+        let expected = real_cluster().restore(second);
+        let cluster = real_cluster();
+        cluster.restore(first);
+        let report = cluster.restore(second);
+
+        let lines =
+            |report: &Value, list: &str| report["takenBack"][list].as_array().cloned().unwrap_or_default();
+        for list in expected["takenBack"]
+            .as_object()
+            .into_iter()
+            .chain(report["takenBack"].as_object())
+            .flat_map(|all| all.keys())
+        {
+            assert_eq!(lines(&report, list), lines(&expected, list), "{first}, then {second}");
+        }
+        for name in ["audit", "late-changelog", "orders"] {
+            let [settings, expected] =
+                [&report, &expected].map(|report| &topic(report, name)["earlierSettings"]);
+            assert_eq!(settings, expected, "{name}: {first}, then {second}");
+        }
+    }
+}
+
+#[test]
+fn the_step_for_the_group_offsets_stays_if_the_brokers_have_only_joined_an_unused_restore() {
+    let cluster = real_cluster();
+    cluster.restore("older --at 422");
+    for id in BROKERS {
+        succeeded(cluster.run(&format!("restore -c {id}.properties --join --from 1 --yes")));
+    }
+    cluster.survey();
+
+    let plan = cluster.plan(&format!("{SURVEYS} older backup --at 422"));
+    assert!(plan.contains("--reset-offsets"), "{plan}");
 }

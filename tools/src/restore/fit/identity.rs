@@ -107,8 +107,9 @@ impl Candidate<'_> {
     /// True if it was deleted, and Kafka has forgotten the offsets of its groups. An earlier fit may have brought it back already.
     pub(super) fn is_undeleted(&self, input: &FitInput<'_>, surveyed: &Surveyed<'_>, name: &str) -> bool {
         // The step for the offsets comes after the one that removes the guard.
-        let is_repeated =
-            input.choices.undelete.contains(name) || input.image.brokers().get(&GUARD_BROKER).is_some();
+        let is_repeated = input.last_fit.is_unused
+            || input.choices.undelete.contains(name)
+            || input.image.brokers().get(&GUARD_BROKER).is_some();
         if is_repeated && input.last_fit.topics.get(&self.id).is_some_and(|last| last.is_undeleted) {
             return true;
         }

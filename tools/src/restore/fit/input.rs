@@ -47,8 +47,9 @@ pub struct FitInput<'a> {
 /// What the last restore of this controller has found. A slip may have interrupted its steps.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct LastFit {
-    /// That of the restore. `None` if there was none.
-    pub(crate) epoch: Option<i32>,
+    pub(crate) epoch: i32,
+    /// True if no controller has led its log.
+    pub(crate) is_unused: bool,
     pub(crate) topics: BTreeMap<Uuid, FittedTopic>,
     pub(crate) open_topics: BTreeSet<String>,
 }
@@ -121,15 +122,15 @@ pub struct TransactionChoice {
 }
 
 impl LastFit {
-    /// The topic as this fit has left it, if `state` is its result, and no controller has led that since.
+    /// The topic as this fit has left it, if `state` is its result. After a controller has led that log, the configs may be the operator's.
     pub(super) fn topic_in(&self, state: &Image, id: Uuid) -> Option<&FittedTopic> {
-        self.topics.get(&id).filter(|_| self.epoch == Some(state.provenance().epoch))
+        self.topics.get(&id).filter(|_| self.epoch == state.provenance().epoch)
     }
 
-    /// True if `state` has the topic only from this fit, which did not know its configs.
+    /// True if `state` is the result of this fit or a later one, and the fit did not know the configs of this topic.
     pub(super) fn has_adopted_without_configs(&self, state: &Image, id: Uuid) -> bool {
-        let follows_it = self.epoch.is_some_and(|epoch| epoch <= state.provenance().epoch);
-        follows_it && self.topics.get(&id).is_some_and(|topic| !topic.has_known_configs())
+        self.epoch <= state.provenance().epoch
+            && self.topics.get(&id).is_some_and(|topic| !topic.has_known_configs())
     }
 }
 

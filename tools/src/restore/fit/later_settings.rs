@@ -33,7 +33,7 @@ impl<'a> TwoStates<'a> {
 /// A topic in a later state.
 pub(super) struct LaterTopic<'a> {
     pub(super) states: &'a TwoStates<'a>,
-    pub(super) own: StateConfigs<'a>,
+    pub(super) later: StateConfigs<'a>,
 }
 
 impl<'a> LaterTopic<'a> {
@@ -41,16 +41,20 @@ impl<'a> LaterTopic<'a> {
     /// replaced by one that is known to keep more, so the topic still keeps as much as in another later state.
     pub(super) fn keep_as_much(&self, configs: &TopicConfigs, earlier: &mut EarlierSettings) {
         for key in RETENTION_SETTINGS {
-            let is_suspended = SUSPENDED_SETTINGS.iter().any(|(suspended, _)| *suspended == key);
             let own = match earlier.get(key) {
                 Some(value) => value.as_deref(),
-                None if is_suspended => continue,
+                None if is_suspended(key) => continue,
                 None => configs.get(key).map(ConfigValue::as_str),
             };
 
-            let later_own = match self.own.pending.and_then(|pending| pending.get(key)) {
+            let later_own = match self.later.pending.and_then(|pending| pending.get(key)) {
                 Some(value) => value.as_deref(),
-                None => self.own.configs.get(key).map(ConfigValue::as_str),
+                // The other fit did not know a value either.
+                None if is_suspended(key) && self.later.pending.is_some() => {
+                    earlier.remove(key);
+                    continue;
+                }
+                None => self.later.configs.get(key).map(ConfigValue::as_str),
             };
 
             let pair = |broker: &Option<i32>| {
@@ -70,7 +74,7 @@ impl<'a> LaterTopic<'a> {
                 [(restored, Some(later))] if !keeps_less(Some(later), restored) => {
                     earlier.insert(key.to_owned(), Some(later.to_owned()))
                 }
-                _ if is_suspended => earlier.remove(key),
+                _ if is_suspended(key) => earlier.remove(key),
                 // This key removes no record while the policy and the retention are suspended.
                 _ => earlier.remove(CLEANUP_POLICY),
             };
@@ -78,9 +82,13 @@ impl<'a> LaterTopic<'a> {
 
         // The suspended policy is `delete`, so a limit would remove records of a topic that was compacted.
         if !earlier.contains_key(CLEANUP_POLICY) {
-            earlier.retain(|key, _| key == UNCLEAN_ELECTION);
+            earlier.retain(|key, _| key == UNCLEAN_ELECTION || !is_suspended(key));
         }
     }
+}
+
+fn is_suspended(key: &str) -> bool {
+    SUSPENDED_SETTINGS.iter().any(|(suspended, _)| *suspended == key)
 }
 
 /// The value for a topic without configs. No topic has the empty name.

@@ -179,7 +179,7 @@ impl FittedTopic {
             && SUSPENDED_SETTINGS.iter().any(|(key, _)| !self.earlier_settings.contains_key(*key))
     }
 
-    /// False if no log had it.
+    /// False if no log had this topic.
     pub(super) fn has_known_configs(&self) -> bool {
         !self.is_adopted || self.has_last_configs
     }

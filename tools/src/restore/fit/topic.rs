@@ -137,7 +137,7 @@ impl<'a> Fitter<'a> {
     fn in_later_states<'s>(&'s self, name: &str, topic: &Candidate<'_>) -> Vec<LaterTopic<'s>> {
         let in_later = |states: &'s TwoStates<'s>| {
             if !has_topic(states.later, name, topic) {
-                return Some(LaterTopic { states, own: self.configs_at_deletion(name, topic)? });
+                return Some(LaterTopic { states, later: self.configs_at_deletion(name, topic)? });
             }
 
             // If a fit did not know the configs, its result has only the suspension.
@@ -146,7 +146,7 @@ impl<'a> Fitter<'a> {
                 .last_fit
                 .topic_in(states.later, topic.id)
                 .is_none_or(FittedTopic::has_known_configs);
-            is_known.then(|| LaterTopic { states, own: self.configs_in(states.later, name, topic) })
+            is_known.then(|| LaterTopic { states, later: self.configs_in(states.later, name, topic) })
         };
         self.states.iter().filter_map(in_later).collect()
     }
