@@ -114,7 +114,13 @@ fn refusal(error: &RestoreError, own: &Path, args: &RestoreArgs, is_json: bool) 
             .details
             .extend(doubts::command_with_answers(&refusal.doubts, |more| args.command(is_json, more)));
     }
-    if args.action() == Action::Restore && args.older_copy.is_none() {
+
+    let is_correction = matches!(error, RestoreError::AlreadyRestored { .. });
+    if args.action() == Action::Restore && (args.older_copy.is_none() || is_correction) {
+        // Only one copy can be the chosen one. The one that was named is still compared.
+        let mut args = args.clone();
+        args.from.extend(args.older_copy.take());
+
         for (what, dir) in error.older_copies(own, args.at.is_some()) {
             failure.details.push(format!("{what} {}:", dir.display()));
             failure.details.push(args.command(is_json, &["--older-copy", &quote_absolute(dir)]));

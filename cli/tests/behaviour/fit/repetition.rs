@@ -205,12 +205,13 @@ fn a_retention_that_the_first_restore_did_not_know_stays_unknown() {
 
 #[test]
 fn no_point_is_among_the_records_of_an_unused_restore() {
-    for first in ["--from older", "--from older --at 5"] {
+    // Offset 6 has the retention of one day.
+    for first in ["--from older", "--from older --at 6"] {
         for second in ["--from older", "--older-copy d1"] {
             let (cluster, last) = history();
             restore(&cluster, first);
 
-            cluster.run(&format!("{second} --at {}", last + 2)).expect(5, "name an earlier point");
+            cluster.run(&format!("{second} --at {}", last + 2)).expect(2, "name an earlier point");
             restore(&cluster, &format!("{second} --at 0s"));
             assert_script_sets(&cluster, ONE_DAY);
 
@@ -229,8 +230,12 @@ fn a_point_before_a_restore_that_has_run_can_be_corrected() {
     succeeded(cluster.place.shell("mv d1 ran && mkdir d1"));
 
     restore(&cluster, &format!("--from ran --at {}", last - 1));
-    let plan = succeeded(cluster.run(&format!("--from ran --at {last}")));
-    assert!(plan.contains(&format!("Chosen: ran, up to offset {last}")), "{plan}");
+
+    // The two logs are from separate restores, so the operator must choose.
+    let refusal = cluster.refusal(&format!("--from ran --at {last}"));
+    let command = refusal.lines().find(|line| line.ends_with("/ran")).unwrap();
+    let plan = succeeded(cluster.place.shell(command));
+    assert!(plan.contains(&format!("/ran, up to offset {last}")), "{plan}");
 }
 
 #[test]
