@@ -42,10 +42,10 @@ fn each_append_of_a_leader_is_refused_once_after_a_failure_that_nobody_has_recei
         let append = async |way| {
             let (bytes, end) = (batch(0, 1, 1), log.end_offset());
             let ticket = match way {
-                0 => log.append_as_leader(EPOCH, bytes),
+                0 => log.append_records_after(EPOCH, end, [NO_OP]).await,
                 1 => log.append_records(EPOCH, [NO_OP]),
                 2 => log.append_records_when_possible(EPOCH, [NO_OP]).await,
-                3 => log.append_records_after(EPOCH, end, [NO_OP]).await,
+                3 => log.append_as_leader(EPOCH, bytes),
                 4 => log.try_append(log.reserve(100).await, EPOCH, bytes),
                 5 => log.append_at(end, EPOCH, bytes),
                 _ => return log.append_and_wait_as_task(EPOCH, bytes).await,
@@ -199,4 +199,89 @@ fn a_conditional_append_lets_only_control_batches_come_before_it() {
         }
         assert_eq!(after(4).await.unwrap().durable().await.unwrap().first, Offset(4));
     });
+}
+
+fn assert_ambiguous(result: Result<Ticket, AppendError>) {
+    let error = result.unwrap_err();
+    assert!(matches!(error, AppendError::AmbiguousEnd { .. }), "{error}");
+    assert_eq!(error.kind(), ErrorKind::Refused);
+}
+
+/// The topic of one task had failed. A second task filled its offset, and the first one appended the partition after that.
+#[test]
+fn a_conditional_append_does_not_follow_other_records_at_the_end_of_a_failed_one() {
+    let machine = machine(Latency::None);
+    machine.block_on(async {
+        let log = leader(&machine).await;
+        let topic = failed_append(&machine, &log).await;
+
+        // The second task fails at the same offset, and asks its ticket twice. Then it fails once more after that offset.
+        assert_earlier_failed(log.append_records(EPOCH, [NO_OP]));
+        let other = failed_append(&machine, &log).await;
+        other.durable().await.unwrap_err();
+        other.durable().await.unwrap_err();
+        let end = log.append_records(EPOCH, [NO_OP]).unwrap().durable().await.unwrap().end();
+        failed_append(&machine, &log).await.durable().await.unwrap_err();
+
+        assert_eq!(end.0, topic.offsets().end() + 1);
+        assert_ambiguous(log.append_records_after(EPOCH, end, [NO_OP]).await);
+        assert_ambiguous(log.append_records_after(EPOCH, end, [NO_OP]).await);
+
+        topic.durable().await.unwrap_err();
+        assert_eq!(log.append_records_after(EPOCH, end, [NO_OP]).await.unwrap().offsets(), 1..=1);
+    });
+}
+
+#[test]
+fn the_end_of_a_dropped_ticket_that_has_failed_is_accepted_in_the_next_epoch() {
+    let machine = machine(Latency::None);
+    machine.block_on(async {
+        let log = leader(&machine).await;
+        drop(failed_append(&machine, &log).await);
+        assert_earlier_failed(log.append_records(EPOCH, [NO_OP]));
+        let end = log.append_records(EPOCH, [NO_OP]).unwrap().durable().await.unwrap().end();
+        assert_ambiguous(log.append_records_after(EPOCH, end, [NO_OP]).await);
+
+        log.initialize_leader_epoch(Epoch(2)).await.unwrap();
+        assert_eq!(log.append_records_after(Epoch(2), end, [NO_OP]).await.unwrap().offsets(), 1..=1);
+    });
+}
+
+/// Three tasks append in a random order. Each asks its last ticket only after a refusal.
+#[test]
+fn no_conditional_append_is_accepted_after_a_failed_append_of_its_task() {
+    let mut ambiguous = 0;
+
+    for seed in 0..20 {
+        let mut random = fastrand::Rng::with_seed(seed);
+        let machine = machine(Latency::None);
+        machine.block_on(async {
+            let log = leader(&machine).await;
+            let mut last_tickets: [Option<Ticket>; 3] = Default::default();
+
+            for _ in 0..100 {
+                if random.u8(..4) == 0 {
+                    fail_one_write(&machine, ".log");
+                }
+                if random.bool() {
+                    log.flush().await.unwrap();
+                }
+
+                let (task, records) = (random.usize(..3), vec![NO_OP; random.usize(1..3)]);
+                let Some(last) = last_tickets[task].take() else {
+                    last_tickets[task] = log.append_records(EPOCH, records).ok();
+                    continue;
+                };
+
+                let next = log.append_records_after(EPOCH, Offset(last.offsets().end() + 1), records).await;
+                ambiguous += usize::from(matches!(next, Err(AppendError::AmbiguousEnd { .. })));
+                if next.is_err() || last.is_settled() {
+                    let has_failed = last.durable().await.is_err();
+                    assert!(!has_failed || next.is_err(), "seed {seed}: {next:?} follows {last:?}");
+                }
+                last_tickets[task] = next.ok();
+            }
+        });
+    }
+    assert!(ambiguous > 0, "no history has reached the case");
 }

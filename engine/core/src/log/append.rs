@@ -108,8 +108,8 @@ impl MetadataLog {
     /// `end` is the end of the caller's last append, or of what it has replayed. Control batches that this leader has queued since then,
     /// such as a change of the voters, may come in between.
     ///
-    /// Only offsets are compared. If another task has received the failure of your last append, its own records may end at the same
-    /// offset. So if tasks try again independently, wait for your last ticket first.
+    /// After a failed append, other records can end at its offset. The call refuses that `end` until the ticket of the failed append has
+    /// returned its error. So to go on in the same epoch after a failure, keep your tickets, and wait for each one.
     ///
     /// ```
     /// # extern crate kraftlog_core as kraftlog;
@@ -132,7 +132,7 @@ impl MetadataLog {
     /// ```
     ///
     /// # Errors
-    /// [`AppendError::OtherEnd`], and those of [`append_records`](MetadataLog::append_records).
+    /// [`AppendError::OtherEnd`], [`AppendError::AmbiguousEnd`], and those of [`append_records`](MetadataLog::append_records).
     ///
     /// # Cancel safety
     /// Dropping the future before it returns appends nothing.
@@ -142,7 +142,11 @@ impl MetadataLog {
         end: Offset,
         records: impl IntoIterator<Item = R>,
     ) -> Result<Ticket, AppendError> {
-        self.append_records_if(self.as_leader(epoch), records, |order| order.check_ends_at(end)).await
+        let follows_end = |order: &Order| {
+            order.check_ends_at(end)?;
+            self.shared().failures_received.check_end(epoch, end)
+        };
+        self.append_records_if(self.as_leader(epoch), records, follows_end).await
     }
 
     /// As [`append_records`](MetadataLog::append_records), and blocks this thread until the batch is durable. If the queue is

@@ -339,23 +339,23 @@ impl LogLane {
         failed: &[AppendOp],
         error: AppendError,
     ) -> Arc<Failure> {
-        let Some(last) = failed.last() else { unreachable!("a failure has an append") };
+        let (Some(first), Some(last)) = (failed.first(), failed.last()) else {
+            unreachable!("a failure has an append")
+        };
         if self.shared.contents.change_quietly(|contents| contents.stop_counting(last.appended.epoch)) {
             order.end_leadership();
         }
 
-        let failure = Failure::after(
-            order.failure.as_deref(),
-            last.appended.epoch,
-            error,
-            &self.shared.failures_received,
-        );
+        let received = &self.shared.failures_received;
+        received.add_ends((first.appended.epoch, first.data_end_before), failed.iter().map(|op| op.appended));
+
+        let failure = Failure::after(order.failure.as_deref(), last.appended.epoch, error, received);
         Arc::clone(order.failure.insert(Arc::new(failure)))
     }
 
     pub(crate) fn answer_failed(&mut self, op: AppendOp, error: AppendError, failure: &Arc<Failure>) {
         drop(op.share);
-        op.answer.send(Err(Failed { error, failure: Arc::clone(failure) }), &mut self.borrowers_answer);
+        op.answer.send(Err(Failed::new(op.appended, error, failure)), &mut self.borrowers_answer);
     }
 
     /// Log end and newest epoch of what is written.

@@ -5,27 +5,61 @@
 //!
 //! So the failures of a log are numbered, and each call notes at its begin which of them a caller has received. It is refused if there
 //! is a newer one when it gets its place in the queue. A ticket or such a refusal delivers a failure.
+//!
+//! That tells only one task. Another one may still name the end of its own failed append in `append_records_after`, when other records end
+//! at the same offset. So that offset is refused until the ticket of the failed append has returned its error.
 
-use crate::sync::{AtomicU64, Ordering};
-use crate::values::ids::Epoch;
+use crate::sync::{AtomicBool, AtomicU64, Mutex, Ordering};
+use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::append::{AppendError, Appended};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The number of the newest failure that a caller has received; 0 before the first one.
-#[derive(Debug, Clone)]
-pub(crate) struct ReceivedFailures(Arc<AtomicU64>);
+/// What the callers of a log know of its failures.
+#[derive(Debug)]
+pub(crate) struct ReceivedFailures {
+    /// The number of the newest failure that a caller has received; 0 before the first one.
+    newest: AtomicU64,
+    /// For each end, the number of failed appends whose tickets have not returned their errors. No other lock is taken under this one.
+    unreceived_ends: Mutex<BTreeMap<(Epoch, Offset), u64>>,
+}
 
 /// The failures that were received when a call began.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct KnownFailures(u64);
 
 impl ReceivedFailures {
-    pub(crate) fn new() -> ReceivedFailures {
-        ReceivedFailures(Arc::new(AtomicU64::new(0)))
+    pub(crate) fn new() -> Arc<ReceivedFailures> {
+        Arc::new(ReceivedFailures { newest: AtomicU64::new(0), unreceived_ends: Mutex::new(BTreeMap::new()) })
     }
 
     pub(crate) fn now(&self) -> KnownFailures {
-        KnownFailures(self.0.load(Ordering::Acquire))
+        KnownFailures(self.newest.load(Ordering::Acquire))
+    }
+
+    /// Notes appends that have failed. The metadata records before them end at `data_end`, so no call can follow an earlier end any more.
+    pub(crate) fn add_ends(&self, data_end: (Epoch, Offset), failed: impl Iterator<Item = Appended>) {
+        let mut ends = self.unreceived_ends.lock();
+        *ends = ends.split_off(&data_end);
+
+        for appended in failed {
+            *ends.entry((appended.epoch, appended.end())).or_default() += 1;
+        }
+    }
+
+    /// Refuses an end by which a caller may mean records that have failed.
+    pub(crate) fn check_end(&self, epoch: Epoch, end: Offset) -> Result<(), AppendError> {
+        match self.unreceived_ends.lock().get(&(epoch, end)) {
+            None | Some(0) => Ok(()),
+            Some(_) => Err(AppendError::AmbiguousEnd { end }),
+        }
+    }
+
+    fn receive_end(&self, appended: Appended) {
+        if let Some(count) = self.unreceived_ends.lock().get_mut(&(appended.epoch, appended.end())) {
+            // A follower can fail at an end again after a truncation, when its earlier count was forgotten.
+            *count = count.saturating_sub(1);
+        }
     }
 }
 
@@ -37,7 +71,7 @@ pub(crate) struct Failure {
     epoch: Epoch,
     /// The error of the first append.
     error: Arc<AppendError>,
-    received: ReceivedFailures,
+    received: Arc<ReceivedFailures>,
 }
 
 impl Failure {
@@ -46,10 +80,10 @@ impl Failure {
         last: Option<&Failure>,
         epoch: Epoch,
         error: AppendError,
-        received: &ReceivedFailures,
+        received: &Arc<ReceivedFailures>,
     ) -> Failure {
         let number = last.map_or(1, |last| last.number + 1);
-        Failure { number, epoch, error: Arc::new(error), received: received.clone() }
+        Failure { number, epoch, error: Arc::new(error), received: Arc::clone(received) }
     }
 
     pub(crate) fn error(&self) -> &Arc<AppendError> {
@@ -73,24 +107,40 @@ impl Failure {
     }
 
     fn deliver(&self) {
-        self.received.0.fetch_max(self.number, Ordering::AcqRel);
+        self.received.newest.fetch_max(self.number, Ordering::AcqRel);
     }
 }
 
 /// What the log lane answers to an append.
-pub(crate) type Outcome = Result<Appended, Failed>;
+pub(crate) type Outcome = Result<Appended, Arc<Failed>>;
 
 /// The error of one append, until its caller takes it.
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 pub(crate) struct Failed {
-    pub(crate) error: AppendError,
-    pub(crate) failure: Arc<Failure>,
+    appended: Appended,
+    error: AppendError,
+    failure: Arc<Failure>,
+    /// A ticket can be asked many times.
+    is_delivered: AtomicBool,
 }
 
 impl Failed {
+    pub(crate) fn new(appended: Appended, error: AppendError, failure: &Arc<Failure>) -> Arc<Failed> {
+        Arc::new(Failed {
+            appended,
+            error,
+            failure: Arc::clone(failure),
+            is_delivered: AtomicBool::new(false),
+        })
+    }
+
     /// The error for the caller. Calls that begin from now on may append again.
-    pub(crate) fn deliver(self) -> AppendError {
+    pub(crate) fn deliver(self: Arc<Failed>) -> AppendError {
+        if !self.is_delivered.swap(true, Ordering::AcqRel) {
+            self.failure.received.receive_end(self.appended);
+        }
+
         self.failure.deliver();
-        self.error
+        self.error.clone()
     }
 }

@@ -44,7 +44,7 @@ pub(crate) struct Shared {
     pub(crate) part_dir: PathBuf,
     pub(crate) config: LogConfig,
     pub(crate) log_queue: Queue<LogOp, Order, Box<LogLane>>,
-    pub(crate) failures_received: ReceivedFailures,
+    pub(crate) failures_received: Arc<ReceivedFailures>,
     pub(crate) read_queue: Queue<ReadOp>,
     pub(crate) contents: Arc<Observed<Contents>>,
     /// Bytes that may be queued.

@@ -153,6 +153,16 @@ pub enum AppendError {
         /// Where the log ends, with all that is queued.
         end: Offset,
     },
+    /// The end that [`append_records_after`](crate::MetadataLog::append_records_after) expects was also that of a failed append, whose
+    /// caller may not know of the failure.
+    #[error(
+        "an append that ended at offset {end} has failed, and other records end there now; wait for the ticket of that append, or resign if it was dropped"
+    )]
+    #[non_exhaustive]
+    AmbiguousEnd {
+        /// The end that the caller expects.
+        end: Offset,
+    },
     /// Offsets would pass 2^63.
     #[error("the log has no offsets left after {end}")]
     OffsetsUsedUp {
@@ -213,6 +223,7 @@ impl AppendError {
             | AppendError::IsLeader { .. }
             | AppendError::NotFollowing { .. }
             | AppendError::OtherEnd { .. }
+            | AppendError::AmbiguousEnd { .. }
             | AppendError::EpochGoesDown { .. } => ErrorKind::Refused,
             AppendError::Empty
             | AppendError::BadRecord { .. }
