@@ -2,7 +2,6 @@
 
 use super::directory::Directory;
 use super::finding::Finding;
-use super::judge::partitions::UnknownTopics;
 use super::judge::segments;
 use super::kind::Kind;
 use super::place::{Place, Target};
@@ -14,6 +13,7 @@ use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batch, BatchHeader, HEADER_BYTES};
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::names::Name;
 use kraftlog_core::inspect::{FoundSegment, LogFiles};
+use kraftlog_core::internal::UnknownTopics;
 use kraftlog_core::{Epoch, Offset, SnapshotId};
 use kraftlog_io::disk::list_through_links;
 use kraftlog_io::{Disk, EntryKind, IoError, OpenHow, disk};

@@ -4,13 +4,13 @@
 //! That log then looks newer than a copy with the lost records. In this file, `at` is the first offset at which the two logs differ.
 
 use super::chain::Chain;
-use super::judge::partitions::UnknownTopics;
 use super::report::NodeReport;
 use super::walk::Walk;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_core::Offset;
+use kraftlog_core::internal::UnknownTopics;
 use kraftlog_io::{Disk, IoError};
 
 /// The offsets at which an only voter has elected itself, while no other node is known to have led just before. If another log has

@@ -12,11 +12,12 @@ use super::error::RestoreError;
 use super::missing::Missing;
 use super::request::{CopyPosition, RestoreRequest};
 use super::state::RestoredState;
-use crate::offline::judge::partitions::UnknownTopics;
+use crate::offline::judge::partitions::lost_topics;
 use crate::offline::truncation::SelfElections;
 use crate::offline::{Comparison, EpochStart, Finding, History, NodeReport, Relation, relation};
 use kraftlog_codecs::epochs::EpochEntry;
 use kraftlog_core::Offset;
+use kraftlog_core::internal::UnknownTopics;
 use kraftlog_io::Disk;
 use std::cmp::Reverse;
 
@@ -237,7 +238,7 @@ pub(super) async fn unknown_partitions(
         chosen.chain.records(disk, |_, record| topics.add(&record)).await?;
     }
 
-    match topics.finding(&chosen.report) {
+    match lost_topics(&topics, &chosen.report) {
         Some(finding) if topics.count() == all && !may_begin_again => Err(RestoreError::Unsound {
             dir: chosen.path.clone(),
             finding: Box::new(finding),

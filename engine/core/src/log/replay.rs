@@ -206,6 +206,7 @@ pub struct Replay {
     log: MetadataLog,
     /// The first offset that was not returned; `None` without any state.
     next: Option<Offset>,
+    isolation: Isolation,
     state: State,
     caught_up: Option<Offset>,
     /// The snapshot of which the caller has only a part, after an error of the disk.
@@ -230,6 +231,7 @@ impl MetadataLog {
         Replay {
             log: self.clone(),
             next: from,
+            isolation: Isolation::Committed,
             state: State::Begin,
             caught_up: None,
             interrupted: None,
@@ -287,6 +289,13 @@ impl Replay {
     pub(crate) fn bookmark(&self) -> Replay {
         let State::Log(read) = &self.state else { unreachable!("the log is being read") };
         Replay { state: State::Log(read.clone()), ..self.log.replay(self.next) }
+    }
+
+    /// Also returns the records after the high watermark. It does not notice a truncation, so use it only up to [`Replayed::CaughtUp`], and
+    /// build no state from it.
+    #[cfg(feature = "loader")]
+    pub(crate) fn with_uncommitted(self) -> Replay {
+        Replay { isolation: Isolation::Uncommitted, ..self }
     }
 
     /// For a caller that reads snapshots itself. [`Replayed::Snapshot`] has an empty head, and the next call must be
@@ -461,7 +470,7 @@ impl Replay {
         Ok(Some(Replayed::Batch(ReplayBatch::new(header, bytes, None, next))))
     }
 
-    /// Reads committed batches from `next` on. If there are none, reports this once, then waits for a change.
+    /// Reads batches from `next` on. If there are none, reports this once, then waits for a change.
     async fn read_log(&mut self, next: Offset) -> Result<Option<Replayed>, ReplayError> {
         let shared = self.log.shared();
         // Taken before the read, so that a change since then ends the wait.
@@ -470,7 +479,7 @@ impl Replay {
             self.state = State::Begin;
             return Ok(None);
         }
-        match self.log.read(next, Isolation::Committed, READ_BYTES).await {
+        match self.log.read(next, self.isolation, READ_BYTES).await {
             Ok(fetched) if fetched.next > next => {
                 self.state = State::Log(fetched.bytes);
                 return Ok(None);

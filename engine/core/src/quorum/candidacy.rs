@@ -41,7 +41,7 @@ impl Member {
     /// # Errors
     /// This node is no [voter](Member::is_voter), or leads; or its log could not store the election. `Retry` if it campaigns already, if it
     /// is a [new voter](Member::is_new_voter) that must catch up first, or if a voter is missing in the first election. Report that, and follow.
-    /// [`QuorumError::LostLog`] if it is the only voter and has no records, but a log directory has the partition of a topic.
+    /// [`QuorumError::LostLog`] if it is the only voter, and its log lacks the topic of a partition in its log directories.
     ///
     /// # Cancel safety
     /// The node may be in the next epoch, but does not lead it.
@@ -66,8 +66,8 @@ impl Member {
         let pre_votes =
             Candidacy::new(self, before, true).ok_or(QuorumError::NotAVoter { node: self.id() })?;
         pre_votes.check()?;
-        if pre_votes.begins_alone() {
-            self.check_has_no_partitions().await?;
+        if pre_votes.is_alone() {
+            self.check_has_topics_of_partitions().await?;
         }
         if pre_votes.run(&mut ask).await?.is_none() {
             return Ok(None);
@@ -132,14 +132,14 @@ impl Candidacy<'_> {
         Some(Candidacy { member, election, requests: requests.collect(), own_entry, needs_all })
     }
 
-    /// No other voter could keep such a node from beginning a second cluster.
-    fn begins_alone(&self) -> bool {
-        self.needs_all && self.requests.is_empty()
+    /// No other voter could keep such a node from leading without the records of its cluster.
+    fn is_alone(&self) -> bool {
+        self.requests.is_empty()
     }
 
     /// Refuses a campaign that must not be won.
     fn check(&self) -> Result<(), QuorumError> {
-        let begins_alone = self.begins_alone();
+        let begins_alone = self.needs_all && self.is_alone();
         let may_lack_records = !self.needs_all && self.member.must_catch_up();
 
         if may_lack_records || (begins_alone && self.member.is_marked_new()) {

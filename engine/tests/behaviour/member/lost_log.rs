@@ -1,10 +1,12 @@
 //! An only voter with the partition of a topic beside its log.
 
-use super::nodes::{CLUSTER, refusal};
+use super::nodes::{CLUSTER, compact, refusal, topic};
+use kraftlog::codecs::metadata::RemoveTopicRecord;
 use kraftlog::io::rt::block_on;
 use kraftlog::prelude::*;
 use kraftlog::quorum::QuorumError;
 use std::fs;
+use std::path::Path;
 
 /// "The metadata log of my only controller was deleted. It began a cluster without topics, and the broker set all partitions aside."
 #[test]
@@ -18,10 +20,9 @@ fn an_only_voter_without_records_does_not_lead_beside_a_partition_in_use() -> Re
         let request = FormatRequest::new(config.clone(), CLUSTER);
         format(&request).await?;
         fs::remove_dir_all(dir.join("__cluster_metadata-0")).unwrap();
-        fs::create_dir(&in_use).unwrap();
-        fs::write(in_use.join("partition.metadata"), format!("version: 0\ntopic_id: {CLUSTER}")).unwrap();
+        add_partition(&dir, "orders");
 
-        let member = Member::start(config.clone()).await?;
+        let member = Member::start(config).await?;
         let refused = refusal(member.lead_alone().await);
         assert!(matches!(refused, QuorumError::LostLog { partition, .. } if partition.ends_with("orders-0")));
         assert_eq!((member.election().epoch, member.ends().end), (Epoch::ZERO, Offset::ZERO));
@@ -34,12 +35,86 @@ fn an_only_voter_without_records_does_not_lead_beside_a_partition_in_use() -> Re
         let leadership = member.lead_alone().await?;
         leadership.activate().await?;
         drop(leadership);
+        member.close().await
+    })
+}
+
+fn add_partition(dir: &Path, name: &str) {
+    let partition = dir.join(format!("{name}-0"));
+    fs::create_dir(&partition).unwrap();
+    fs::write(
+        partition.join("partition.metadata"),
+        format!("version: 0\ntopic_id: {}", topic(name).topic_id),
+    )
+    .unwrap();
+}
+
+/// The log has the topics `in-snapshot` and `in-log`. It has the deletion of `deleted`, but not its creation. Each has a partition.
+async fn stopped_node(dir: &Path) -> Result<NodeConfig, EngineError> {
+    let config = NodeConfig::builder(NodeId(1), dir).voter(NodeId(1), "host", 9093).build()?;
+    format(&FormatRequest::new(config.clone(), CLUSTER)).await?;
+    let member = Member::start(config.clone()).await?;
+    let leadership = member.lead_alone().await?;
+    leadership.activate().await?;
+
+    leadership.append([topic("in-snapshot"), topic("deleted")])?.committed().await?;
+    compact(&member).await;
+
+    let removal = RemoveTopicRecord { topic_id: topic("deleted").topic_id, ..Default::default() };
+    let end = leadership.append([removal])?.committed().await?;
+    member.loader().wait_for(end).await?;
+    member.loader().write_snapshot().await?;
+
+    leadership.append([topic("in-log")])?.committed().await?;
+    member.close().await?;
+
+    for name in ["in-snapshot", "deleted", "in-log"] {
+        add_partition(dir, name);
+    }
+    Ok(config)
+}
+
+/// Follows the advice of the refusal.
+async fn assert_leads_only_without(member: &Member, partition: &Path) -> Result<(), EngineError> {
+    let before = (member.election(), member.ends().end);
+    let refused = refusal(member.lead_alone().await);
+    assert!(
+        matches!(&refused, QuorumError::LostLog { partition: named, .. } if named == partition),
+        "{refused}"
+    );
+    assert_eq!((member.election(), member.ends().end), before);
+
+    let outside = tempfile::tempdir().unwrap();
+    fs::rename(partition, outside.path().join("partition")).unwrap();
+    member.lead_alone().await?.activate().await?;
+    member.close().await
+}
+
+/// "I copied yesterday's metadata log back. The controller led, and the broker set the partitions of today's topic aside."
+#[test]
+fn an_only_voter_does_not_lead_a_log_that_is_older_than_a_partition() -> Result<(), EngineError> {
+    let dir = tempfile::tempdir().unwrap();
+
+    block_on(async {
+        let config = stopped_node(dir.path()).await?;
+        add_partition(dir.path(), "newer");
+
+        assert_leads_only_without(&Member::start(config).await?, &dir.path().join("newer-0")).await
+    })
+}
+
+#[test]
+fn the_partition_of_a_deleted_topic_is_accepted_as_long_as_the_log_has_the_deletion()
+-> Result<(), EngineError> {
+    let dir = tempfile::tempdir().unwrap();
+
+    block_on(async {
+        let config = stopped_node(dir.path()).await?;
+        let member = Member::start(config.clone()).await?;
+        member.lead_alone().await?.activate().await?;
+        compact(&member).await;
         member.close().await?;
 
-        // A log with records is not compared with the partitions.
-        fs::rename(&stray, &in_use).unwrap();
-        let member = Member::start(config).await?;
-        let _leadership = member.lead_alone().await?;
-        member.close().await
+        assert_leads_only_without(&Member::start(config).await?, &dir.path().join("deleted-0")).await
     })
 }

@@ -1,6 +1,6 @@
 //! The order of the checks of one node.
 
-use super::partitions::UnknownTopics;
+use super::partitions::check_topics;
 use super::records::Records;
 use super::segments::Log;
 use super::snapshots::Snapshots;
@@ -15,7 +15,7 @@ use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::names::Name;
 use kraftlog_codecs::quorum::QuorumState;
 use kraftlog_core::inspect::LogFiles;
-use kraftlog_core::internal::{Inspected, check_static_voters};
+use kraftlog_core::internal::{Inspected, UnknownTopics, check_static_voters};
 use kraftlog_core::node::NodeConfig;
 use kraftlog_core::{ErrorKind, LogConfig, Offset, OpenError, SnapshotId, VoterSet};
 use kraftlog_io::disk::BoxFuture;
@@ -173,7 +173,7 @@ async fn check_log(
     }
     report.add_all(log.records.unfinished_migration());
     report.add_all(log.records.no_metadata_version());
-    log.records.unknown_topics.check(report);
+    check_topics(&log.records.unknown_topics, report);
     #[cfg(feature = "image")]
     if job.options.deep {
         super::deep::check(job, &log, replacement, report).await?;

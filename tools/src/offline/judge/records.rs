@@ -1,7 +1,6 @@
 //! Decodes every record of the log and of the snapshots, and notes what the other checks need.
 
 use super::identity::other_cluster;
-use super::partitions::UnknownTopics;
 use crate::offline::finding::Finding;
 use crate::offline::kind::Kind;
 use crate::offline::report::NodeReport;
@@ -13,7 +12,7 @@ use kraftlog_codecs::features::{METADATA_VERSION, replaces_metadata_version};
 use kraftlog_codecs::metadata::{Framed, MetadataRecord, PartitionRecord};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::control::{ControlError, KRAFT_VERSION_MAX};
-use kraftlog_core::internal::{check_kraft_version, refuse_migration};
+use kraftlog_core::internal::{UnknownTopics, check_kraft_version, refuse_migration};
 use kraftlog_core::{NodeId, Offset, OpenError, VoterSet};
 use std::path::{Path, PathBuf};
 

@@ -1,7 +1,6 @@
 //! The findings about the segments, and the map of their sound batches.
 
 use super::epochs::{EpochCheck, Seen};
-use super::partitions::UnknownTopics;
 use super::records::{Records, Source};
 use super::refusal;
 use crate::offline::finding::{Finding, Fix};
@@ -17,6 +16,7 @@ use kraftlog_core::inspect::{
     BadIndex, DAMAGED_PLACES_MAX, DamagedPlace, FoundSegment, LogExtent, LogFiles, ReadOptions,
     SegmentVisitor, SegmentsRead, Tail, read_segments,
 };
+use kraftlog_core::internal::UnknownTopics;
 use kraftlog_core::{Epoch, Offset, OpenError};
 use kraftlog_io::IoError;
 use std::collections::HashSet;
