@@ -42,6 +42,7 @@ fn each_append_of_a_leader_is_refused_once_after_a_failure_that_nobody_has_recei
         let append = async |way| {
             let (bytes, end) = (batch(0, 1, 1), log.end_offset());
             let ticket = match way {
+                // It comes first. Later, `end` is also that of a dropped ticket, which gives `AmbiguousEnd`.
                 0 => log.append_records_after(EPOCH, end, [NO_OP]).await,
                 1 => log.append_records(EPOCH, [NO_OP]),
                 2 => log.append_records_when_possible(EPOCH, [NO_OP]).await,
@@ -247,7 +248,26 @@ fn the_end_of_a_dropped_ticket_that_has_failed_is_accepted_in_the_next_epoch() {
     });
 }
 
-/// Three tasks append in a random order. Each asks its last ticket only after a refusal.
+#[test]
+fn a_failure_that_is_received_while_a_conditional_append_waits_for_space_does_not_let_it_in() {
+    let machine = machine(Latency::None);
+    machine.block_on(async {
+        let log = leader(&machine).await;
+        let topic = failed_append(&machine, &log).await;
+        assert_earlier_failed(log.append_records(EPOCH, [NO_OP]));
+        let end = log.append_records(EPOCH, [NO_OP]).unwrap().durable().await.unwrap().end();
+
+        let whole_queue = log.reserve(LogConfig::default().queue_bytes_max).await;
+        let receive = async {
+            topic.durable().await.unwrap_err();
+            drop(whole_queue);
+        };
+        assert_ambiguous(both(log.append_records_after(EPOCH, end, [NO_OP]), receive).await.0);
+    });
+}
+
+/// Three tasks append in a random order. Each asks its last ticket only after its next call. A ticket that is not settled by then can
+/// fail only together with the next one.
 #[test]
 fn no_conditional_append_is_accepted_after_a_failed_append_of_its_task() {
     let mut ambiguous = 0;

@@ -6,7 +6,7 @@
 //! - `cleaning_lane` removes old records and snapshots.
 //! - `snapshot_reader` has one lane for each reader.
 //!
-//! They lock what is in `shared`: a queue first, then the contents. No lock is held during I/O.
+//! They lock what is in `shared`: a queue first, then the contents or the failed appends. No lock is held during I/O.
 //!
 //! Each writing lane keeps its directory open, so a sync of the directory needs no new file handle.
 

@@ -109,7 +109,8 @@ impl MetadataLog {
     /// such as a change of the voters, may come in between.
     ///
     /// After a failed append, other records can end at its offset. The call refuses that `end` until the ticket of the failed append has
-    /// returned its error. So to go on in the same epoch after a failure, keep your tickets, and wait for each one.
+    /// returned its error. If you have dropped that ticket, this `end` stays refused in this epoch. So to go on after a failure, keep your
+    /// tickets, and wait for each one.
     ///
     /// ```
     /// # extern crate kraftlog_core as kraftlog;
@@ -142,11 +143,11 @@ impl MetadataLog {
         end: Offset,
         records: impl IntoIterator<Item = R>,
     ) -> Result<Ticket, AppendError> {
-        let follows_end = |order: &Order| {
-            order.check_ends_at(end)?;
-            self.shared().failures_received.check_end(epoch, end)
-        };
-        self.append_records_if(self.as_leader(epoch), records, follows_end).await
+        // What the caller learns while this call waits comes too late. A failure after the first line gives `EarlierFailed`.
+        let leader = self.as_leader(epoch);
+        let unambiguous = self.shared().failures_received.check_end(epoch, end);
+
+        self.append_records_if(leader, records, |order| order.check_ends_at(end).and(unambiguous)).await
     }
 
     /// As [`append_records`](MetadataLog::append_records), and blocks this thread until the batch is durable. If the queue is

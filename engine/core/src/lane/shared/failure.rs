@@ -37,7 +37,8 @@ impl ReceivedFailures {
         KnownFailures(self.newest.load(Ordering::Acquire))
     }
 
-    /// Notes appends that have failed. The metadata records before them end at `data_end`, so no call can follow an earlier end any more.
+    /// Notes appends that have failed, and forgets the ends that no call can follow any more. These are below `data_end`, where the
+    /// remaining metadata records end.
     pub(crate) fn add_ends(&self, data_end: (Epoch, Offset), failed: impl Iterator<Item = Appended>) {
         let mut ends = self.unreceived_ends.lock();
         *ends = ends.split_off(&data_end);
