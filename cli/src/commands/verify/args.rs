@@ -19,7 +19,8 @@ pub(crate) struct VerifyArgs {
     pub(crate) config: Option<PathBuf>,
     /// Also replay the log, and compare each snapshot with the result. Of a store, check all backups.
     ///
-    /// It needs enough memory to hold the metadata of the cluster twice. A log with damaged or missing batches is not replayed.
+    /// It needs enough memory to hold the metadata of the cluster twice. A log with damaged or missing batches is not replayed. A snapshot is
+    /// compared only if the log has the records that lead to it, so the oldest snapshot of a cleaned log is not.
     #[arg(long)]
     deep: bool,
     /// Read beside a running node. Files that grow or vanish are no findings.
