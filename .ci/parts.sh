@@ -83,6 +83,9 @@ parts_with_random_tests() {
 
     $part fit evening,more 1 "$TOOLS_CODE $(below tests Cargo.toml src/fit src/image)" "50,000 histories of the model of replication" \
         with "SEEDS=$(seeds 0 50000)" optimized_test -p kraftlog-tests --lib fit::model
+    $part restore-series evening,more 2 "$TOOLS_CODE $(commands restore) $(below $CLI_TESTS/fit series.rs cluster.rs)" \
+        "150 series of restores shorten no retention without a warning" \
+        with "SEEDS=$(seeds 0 150)" test_crates kraftlog-cli --test behaviour fit::series
     $part backups evening,more 4 "$BACKUP_CODE $FIXTURES $(below backup/tests/behaviour histories.rs support.rs)" \
         "Backups of 100 generated histories" \
         with "SEEDS=$(seeds 0 100)" test_crates kraftlog-backup --test behaviour a_line_has

@@ -72,7 +72,7 @@ pub(super) async fn of_topic_in_use(
     let chain = Chain::newest(disk, older).await?;
     let read = chain.records(disk, |place, record| {
         if matches!(record, MetadataRecord::Topic(_)) && place.is_some_and(|(offset, _)| offset >= at) {
-            topics.add(&record);
+            topics.remove_named_by(&record);
         }
     });
     read.await?;

@@ -115,8 +115,10 @@ fn next_step(error: &RestoreError) -> Option<&'static str> {
             "that is no damage, so keep this copy; this build restores no part of it, but `kraftlog verify` checks the rest",
         ),
         RestoreError::Incomplete { .. } => Some("copy its log directory again, completely"),
-        RestoreError::OtherHistory { other: None, .. }
-        | RestoreError::RestoredFromOlder { other: None, .. } => {
+        RestoreError::RestoredFromOlder { other: None, .. } => Some(
+            "copy the log directory of that report to this machine, and name it with --from; if it is the report of this node, the restore has kept that log in a folder __cluster_metadata-0/kraftlog.old-N, so name that folder",
+        ),
+        RestoreError::OtherHistory { other: None, .. } => {
             Some("copy the log directory of that report to this machine, and name it with --from")
         }
         RestoreError::LostElsewhere { .. } => {

@@ -25,7 +25,9 @@ impl<'a> BranchEnds<'a> {
         let with = |wanted: fn(&Comparison) -> bool| {
             compared.iter().filter(move |(_, both)| wanted(both)).map(|(other, _)| *other)
         };
-        let own_branch = with(|both| both.relation == Relation::Behind).chain([chosen]);
+        // The log of a much newer copy begins after the end of the chosen one.
+        let after_gap = with(|both| both.relation == Relation::Unknown).filter(is_newer);
+        let own_branch = after_gap.chain(with(|both| both.relation == Relation::Behind)).chain([chosen]);
 
         let left_out = chosen.last_restore().into_iter().flat_map(|restore| left_out_by(restore, compared));
 
@@ -89,5 +91,5 @@ pub(super) fn has_last_record(copy: &LogCopy, other: &History) -> bool {
 fn continues(end: &LogCopy, copy: &LogCopy) -> bool {
     let history = &copy.report.history;
     has_last_record(end, history)
-        || (end.report.history.relation(history) == Relation::Unknown && end.end >= copy.end)
+        || (end.report.history.relation(history) == Relation::Unknown && end.last_change().1 >= copy.end)
 }

@@ -73,13 +73,23 @@ pub(super) async fn compare<'a>(
 ) -> Result<Vec<(&'a LogCopy, Comparison)>, RestoreError> {
     let mut compared = Vec::new();
     for other in request.usable().into_iter().filter(|other| other.path != chosen.path) {
-        compared.extend(
-            relation(disk, &chosen.report, &other.report, &|_| {})
-                .await?
-                .map(|comparison| (other, comparison)),
-        );
+        if let Some(mut both) = relation(disk, &chosen.report, &other.report, &|_| {}).await? {
+            both.relation = explain_by_restore(both.relation, chosen, &other.report.history);
+            compared.push((other, both));
+        }
     }
     Ok(compared)
+}
+
+/// The epochs of a log that begins with its restore do not show that restore. So they contradict a later snapshot of a log that it has
+/// left out, as those of another history do.
+fn explain_by_restore(relation: Relation, chosen: &LogCopy, other: &History) -> Relation {
+    match (chosen.report.history.relation(other), chosen.restore_at_start()) {
+        (Relation::DifferentHistories(_), Some(restore)) if restore.leaves_out(other.position()) => {
+            Relation::Restored(restore.copy_end.min(other.end))
+        }
+        _ => relation,
+    }
 }
 
 /// Refuses unless the newest copy has the committed records of all others, and all that their files name. A caller that names a copy
@@ -127,6 +137,7 @@ async fn refuse_other_history(
             Some(from) if elections.contains(disk, from).await? => Relation::DifferentHistories(from),
             _ => ours.relation(history),
         };
+        let relation = explain_by_restore(relation, newest, history);
         others.push((other.name.clone(), None, other.end, relation, Default::default()));
     }
 
@@ -235,7 +246,7 @@ pub(super) async fn unknown_partitions(
     let mut topics = UnknownTopics::in_dirs(disk, &request.config.all_dirs()).await;
     let all = topics.count();
     if all > 0 {
-        chosen.chain.records(disk, |_, record| topics.add(&record)).await?;
+        chosen.chain.records(disk, |_, record| topics.remove_named_by(&record)).await?;
     }
 
     match lost_topics(&topics, &chosen.report) {
@@ -292,6 +303,7 @@ pub(super) async fn missing(
     let has_more = |(other, both): &&(&LogCopy, Comparison)| {
         (other.last_epoch, other.end) > (chosen.last_epoch, chosen.end) || !both.relation.may_be_one_history()
     };
+    // The copy with the latest change of the cluster. On a tie, one that is no unused restore.
     let rank = |(other, _): &&(&LogCopy, Comparison)| {
         (Reverse(other.last_change()), other.unused_restore().is_some())
     };

@@ -216,7 +216,7 @@ impl LogCopy {
 
     /// The log may begin with a restore, for example after one to an earlier point. Only the snapshot before it shows that, and the
     /// history lacks this snapshot if a fit has written a newer one.
-    fn restore_at_start(&self) -> Option<LastRestore> {
+    pub(super) fn restore_at_start(&self) -> Option<LastRestore> {
         let first = self.report.history.starts.first()?;
         let before = self.report.map.snapshots.iter().find(|id| id.end_offset == first.offset)?;
 

@@ -1,9 +1,10 @@
 //! Collects what the fit must know from a request, its copies, and the files of an earlier fit.
 
 use super::copy::LogCopy;
+use super::deletions::deleted_topics;
 use super::error::RestoreError;
 use super::fit::{Fit, FitInput, GuardRequest, LastFit, NewDirectoryId};
-use super::later::{self, Later};
+use super::later::Later;
 use super::request::RestoreRequest;
 use super::source::RestoreSource;
 use super::summary::FitSummary;
@@ -45,7 +46,7 @@ pub(super) async fn read<'a>(
     let mut replicas = request.surveys.iter().flat_map(Survey::replicas);
     let is_earlier = input.is_earlier_state || (request.older_copy.is_some() && later.has_log());
     if is_earlier || !input.choices.undelete.is_empty() || replicas.any(Replica::is_set_aside) {
-        input.before_deletion = later::deleted_topics(disk, &request.usable()).await?;
+        input.before_deletion = deleted_topics(disk, &request.usable()).await?;
     }
 
     if whole.report.log.is_some()

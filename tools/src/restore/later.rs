@@ -1,21 +1,19 @@
-//! What the logs show beyond the state that is restored: their last state, the logs that go on after it, and the topics that were deleted.
+//! What the logs show beyond the state that is restored: their last state, and the logs that go on after it.
 //!
 //! This only adds to a fit. So a log that cannot be replayed is no error here; an error of the disk is.
 
 use super::branches::BranchEnds;
 use super::copy::{LogCopy, read_directory};
 use super::error::{CopyError, RestoreError};
-use super::fit::{DeletedTopic, TopicConfigs, configs_in, copy_of};
 use super::reach::may_end_after;
+use super::repetition::omitted_copy;
 use super::request::RestoreRequest;
+use super::summary::NewestCopy;
 use super::unused_fit::unused_fit_start;
-use crate::offline::{ChangeOptions, ChangeReader, Passage, Point, StateError, state_at};
-use kraftlog_codecs::uuid::Uuid;
+use crate::offline::{Point, StateError, state_at};
 use kraftlog_core::{Epoch, Offset};
-use kraftlog_image::{Change, ConfigResource, Difference, Event, Image};
+use kraftlog_image::Image;
 use kraftlog_io::{Disk, IoError};
-use std::collections::BTreeMap;
-use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 /// How far a copy can be replayed.
@@ -37,6 +35,8 @@ pub(super) struct Later {
     /// The logs that the newest one does not continue, each with its last state.
     branches: Vec<(PathBuf, LastState)>,
     pub(super) unread: Option<UnreadLogs>,
+    /// A newer copy that only an earlier restore had. It is among the unread logs.
+    pub(super) omitted: Option<NewestCopy>,
 }
 
 /// The logs that may have changes which no state has: damaged copies, copies of another history, and those on other machines.
@@ -50,7 +50,7 @@ pub(super) struct UnreadLogs {
 impl Later {
     /// For a restore without a copy.
     pub(super) const NOTHING: Later =
-        Later { newest: None, unused_fit: None, branches: Vec::new(), unread: None };
+        Later { newest: None, unused_fit: None, branches: Vec::new(), unread: None, omitted: None };
 
     /// `is_whole_newest` is true if the restore takes `ends.newest`, and no earlier point of it.
     pub(super) async fn read(
@@ -60,20 +60,23 @@ impl Later {
         restored_end: Option<Offset>,
         is_whole_newest: bool,
     ) -> Result<Later, RestoreError> {
-        let mut later =
-            Later { unread: unread_logs(disk, request, ends, restored_end).await?, ..Later::NOTHING };
-        let mut branches = ends.branches.clone();
+        let omitted = omitted_copy(disk, request).await?;
+        let unread = unread_logs(disk, request, ends, restored_end, omitted.as_ref()).await?;
 
+        // The fit in the node's own log has the retentions of an omitted copy, also if it does not continue the chosen one.
+        let fitted = request.own_copy().filter(|_| omitted.is_some()).unwrap_or(ends.newest);
+        let mut later = Later { unread, omitted, ..Later::NOTHING };
+        if unused_fit_start(disk, fitted).await?.is_some() {
+            later.unused_fit = Some(last_state(disk, fitted, Point::End, restored_end).await?);
+        }
+
+        let mut branches = ends.branches.clone();
         let newest = match unused_fit_start(disk, ends.newest).await? {
             None => (!is_whole_newest).then_some((ends.newest, Point::End)),
-            Some(start) => {
-                later.unused_fit = Some(last_state(disk, ends.newest, Point::End, restored_end).await?);
-
-                match take_newest(&mut branches, ends.newest.last_change()) {
-                    Some(left_out) => Some((left_out, Point::End)),
-                    None => (restored_end < Some(start)).then_some((ends.newest, Point::Offset(start - 1))),
-                }
-            }
+            Some(start) => match take_newest(&mut branches, ends.newest.last_change()) {
+                Some(left_out) => Some((left_out, Point::End)),
+                None => (restored_end < Some(start)).then_some((ends.newest, Point::Offset(start - 1))),
+            },
         };
         if let Some((copy, point)) = newest {
             later.newest = Some(last_state(disk, copy, point, restored_end).await?);
@@ -156,9 +159,11 @@ async fn unread_logs(
     request: &RestoreRequest,
     ends: &BranchEnds<'_>,
     restored_end: Option<Offset>,
+    omitted: Option<&NewestCopy>,
 ) -> Result<Option<UnreadLogs>, IoError> {
     let position = ends.newest.last_change();
-    let mut names = Vec::new();
+    let mut names =
+        Vec::from_iter(omitted.map(|copy| format!("{} (a copy of the earlier restore)", copy.name)));
 
     for found in &request.copies {
         let goes_on = match &found.copy {
@@ -192,79 +197,4 @@ async fn unread_logs(
         }
     }
     Ok((!names.is_empty()).then_some(UnreadLogs { from, names }))
-}
-
-/// The last state of each topic whose deletion one of the copies has. The newest copy comes first.
-pub(super) async fn deleted_topics(
-    disk: &dyn Disk,
-    copies: &[&LogCopy],
-) -> Result<BTreeMap<Uuid, DeletedTopic>, IoError> {
-    let (mut in_records, mut in_gaps) = (BTreeMap::new(), BTreeMap::new());
-
-    for copy in copies.iter().rev() {
-        let mut deletions = Deletions::default();
-        let visit = |passage: Passage<'_>| {
-            deletions.add(passage);
-            ControlFlow::Continue(())
-        };
-
-        let mut reader = ChangeReader::new(ChangeOptions::default());
-        if let Err(StateError::Io(error)) = reader.read(disk, &copy.path, None, &|_| {}, visit).await {
-            return Err(error);
-        }
-        in_records.extend(deletions.in_records);
-        in_gaps.extend(deletions.in_gaps);
-    }
-
-    // Another copy may have the records of a gap, and so the last configs.
-    in_gaps.extend(in_records);
-    Ok(in_gaps)
-}
-
-/// Those of one copy.
-#[derive(Default)]
-struct Deletions {
-    in_records: BTreeMap<Uuid, DeletedTopic>,
-    in_gaps: BTreeMap<Uuid, DeletedTopic>,
-    /// The configs that the last records have removed from one topic. A fit does that before it removes the topic.
-    cleared: Option<(ConfigResource, TopicConfigs)>,
-}
-
-impl Deletions {
-    fn add(&mut self, passage: Passage<'_>) {
-        let cleared = self.cleared.take();
-        let cleared_of = |resource: &ConfigResource| {
-            cleared.filter(|(owner, _)| owner == resource).map(|(_, configs)| configs).unwrap_or_default()
-        };
-
-        match passage {
-            Passage::Change {
-                event:
-                    Event::Difference(Difference::Config(
-                        resource,
-                        key,
-                        Change { before: Some(value), after: None },
-                    )),
-                ..
-            } => {
-                let mut configs = cleared_of(resource);
-                configs.insert(key.into(), value.clone());
-                self.cleared = Some((resource.clone(), configs));
-            }
-            Passage::Change { event: Event::TopicDeleted { topic, configs, .. }, .. } => {
-                let mut configs = copy_of(configs);
-                if configs.is_empty() {
-                    configs = cleared_of(&ConfigResource::topic(topic.name()));
-                }
-                self.in_records.insert(topic.id(), DeletedTopic::at_deletion(topic, configs));
-            }
-            Passage::Gap { before: Some(before), after, .. } => {
-                let gone = before.topics().iter().filter(|topic| after.topics().by_id(topic.id()).is_none());
-                self.in_gaps.extend(gone.map(|topic| {
-                    (topic.id(), DeletedTopic::before_deletion(topic, configs_in(before, topic.name())))
-                }));
-            }
-            _ => {}
-        }
-    }
 }

@@ -22,7 +22,7 @@
 //! - `fit/`: from an image and surveys to records, without I/O; `fit_input`: what it gets; `fitting`, `fitted`: its place in a plan;
 //! - `repetition`: whether the node has the result of this fit already; `unused_fit`: what counts of a fit that no controller has led;
 //! - `source`, `snapshot_state`: an earlier point, or no copy at all; `split_batch`: the points that are refused;
-//! - `later`, `branches`: what the logs show beyond that state; `known_logs`: the copies together with the logs on other machines;
+//! - `later`, `branches`, `deletions`: what the logs show beyond that state; `known_logs`: the copies together with the logs on other machines;
 //! - `summary`, `settings_script`, `json_file`: the files beside the restored log;
 //! - `broker/`: what each broker does before its start (`BrokerJoin`); `ends`: whether the running cluster has all records.
 //!
@@ -67,6 +67,8 @@ mod choice;
 mod controllers;
 mod copy;
 mod copy_parts;
+#[cfg(feature = "image")]
+mod deletions;
 mod difference;
 mod dirs;
 mod distance;

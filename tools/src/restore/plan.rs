@@ -107,8 +107,9 @@ impl RestorePlan {
         self.fitting.fitted()?.later.taken_back()
     }
 
-    /// The copies whose last records a newer log has replaced, each with its last state, if there are surveys. The cluster may have had
-    /// these states, too. So what differs in them is taken back, as for [`later_image`](RestorePlan::later_image).
+    /// The copies whose last records a newer log has replaced, or an earlier restore has left out, each with its last state, if there are
+    /// surveys. The cluster may have had these states, too. So what differs in them is taken back, as for
+    /// [`later_image`](RestorePlan::later_image).
     pub fn branch_images(&self) -> impl Iterator<Item = (&std::path::Path, &kraftlog_image::Image)> {
         self.fitting.fitted().into_iter().flat_map(|fitted| fitted.later.branch_images())
     }

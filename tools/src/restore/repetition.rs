@@ -4,13 +4,14 @@
 
 use super::branches::has_last_record;
 use super::broker::BrokerJoin;
+use super::copy::LogCopy;
 use super::error::RestoreError;
 use super::fit::FitChoices;
 use super::quorum::QuorumKind;
 use super::request::RestoreRequest;
 use super::source::RestoreSource;
 use super::static_join;
-use super::summary::{FitSummary, FittedBroker};
+use super::summary::{FitSummary, FittedBroker, LogEnd, NewestCopy};
 use crate::offline::place::real_path;
 use crate::offline::{History, Point, Survey};
 use crate::plan_id::PlanId;
@@ -21,7 +22,8 @@ use serde_json::json;
 use std::collections::BTreeSet;
 use twox_hash::XxHash64;
 
-/// True if the log of this node was restored with these surveys, options, and records. Refuses surveys from before its controller ran.
+/// True if the log of this node was restored with these surveys, options, and records. Refuses surveys from before its controller ran,
+/// and new records for a log that the other voters of a static quorum may have.
 pub(super) async fn check_repetition(
     disk: &dyn Disk,
     request: &RestoreRequest,
@@ -57,32 +59,63 @@ pub(super) async fn check_repetition(
     }
 }
 
-/// True if a log ends with a record from before the restore that none of its logs had. Such records can raise a retention, also if they
-/// are not restored.
+/// True if a log has records of the cluster that the earlier restore did not see. Such records can raise a retention, also if they are
+/// not restored.
 fn has_new_records(request: &RestoreRequest, summary: &FitSummary) -> bool {
     let Some(ends) = &summary.log_ends else { return false };
-    let is_known = |(epoch, end): (Epoch, Offset)| {
-        epoch.0 >= summary.epoch || ends.range((epoch.0, end.0)..=(epoch.0, i64::MAX)).next().is_some()
+    let is_known = |log: LogEnd| {
+        let covers = |seen: &LogEnd| {
+            seen.epoch == log.epoch && seen.end_offset >= log.end_offset && (seen.is_read || !log.is_read)
+        };
+        log.epoch >= summary.epoch || ends.iter().any(covers)
     };
 
-    let known =
-        Vec::from_iter(request.usable().into_iter().filter(|copy| is_known((copy.last_epoch, copy.end))));
+    let known = Vec::from_iter(request.usable().into_iter().filter(|copy| is_known(end_of(copy))));
     let is_continued = |history: &History| known.iter().any(|copy| has_last_record(copy, history));
     logs(request).any(|(end, history)| !is_known(end) && !history.is_some_and(is_continued))
 }
 
-pub(super) fn log_ends(request: &RestoreRequest) -> BTreeSet<(i32, i64)> {
-    logs(request).map(|((epoch, end), _)| (epoch.0, end.0)).collect()
+pub(super) fn log_ends(request: &RestoreRequest) -> BTreeSet<LogEnd> {
+    logs(request).map(|(end, _)| end).collect()
 }
 
-/// The end and the epochs of each usable copy, and of each log on another machine.
-fn logs(request: &RestoreRequest) -> impl Iterator<Item = ((Epoch, Offset), Option<&History>)> {
-    let here =
-        request.usable().into_iter().map(|copy| ((copy.last_epoch, copy.end), Some(&copy.report.history)));
-    let elsewhere =
-        request.elsewhere.iter().map(|log| ((log.last_epoch, log.end), request.histories.get(&log.name)));
+/// Each usable copy, and each log on another machine. Unlike `known_logs`, it also has those whose reports lack the epochs.
+fn logs(request: &RestoreRequest) -> impl Iterator<Item = (LogEnd, Option<&History>)> {
+    let here = request.usable().into_iter().map(|copy| (end_of(copy), Some(&copy.report.history)));
+    let elsewhere = request.elsewhere.iter().map(|log| {
+        let end = LogEnd { epoch: log.last_epoch.0, end_offset: log.end.0, is_read: false };
+        (end, request.histories.get(&log.name))
+    });
 
     here.chain(elsewhere)
+}
+
+fn end_of(copy: &LogCopy) -> LogEnd {
+    LogEnd { epoch: copy.last_epoch.0, end_offset: copy.end.0, is_read: true }
+}
+
+/// Of the usable copies of this request.
+pub(super) fn newest_copy(request: &RestoreRequest) -> Option<NewestCopy> {
+    let copy = request.usable().into_iter().max_by_key(|copy| copy.last_change())?;
+    let (epoch, end) = copy.last_change();
+
+    // A later plan prints this name. By then, the node's own log is among the old files.
+    let is_own = copy.path == request.config.metadata_dir();
+    let path = if is_own { copy.report.part_dir.join("kraftlog.old-N") } else { copy.path.clone() };
+    Some(NewestCopy { name: path.display().to_string(), epoch: epoch.0, end_offset: end.0 })
+}
+
+/// The newest copy of an earlier restore on this node, if no copy of this request is as new.
+pub(super) async fn omitted_copy(
+    disk: &dyn Disk,
+    request: &RestoreRequest,
+) -> Result<Option<NewestCopy>, RestoreError> {
+    let summary = FitSummary::read(disk, request.config.metadata_dir()).await?;
+    let reached = newest_copy(request).map(|copy| (copy.epoch, copy.end_offset));
+
+    Ok(summary
+        .and_then(|summary| summary.newest_copy)
+        .filter(|copy| Some((copy.epoch, copy.end_offset)) > reached))
 }
 
 pub(super) fn fitted_brokers(surveys: &[Survey]) -> Vec<FittedBroker> {

@@ -73,7 +73,8 @@ impl RestorePlan {
         RestoreRisks {
             warnings: warnings(self, request, nodes, age_ms),
             age_ms,
-            may_be_outdated: self.fit().is_none() && (has_newer || !(is_recent || all_are_compared)),
+            may_be_outdated: self.fit().is_none()
+                && (has_newer || lacks_records || !(is_recent || all_are_compared)),
             newer_elsewhere,
             needs_older_copy: has_newer || lacks_records || has_unusable,
             assumes_no_later_writes: is_uncompared && !request.choices.accepts_uncompared,

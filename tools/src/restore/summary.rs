@@ -44,9 +44,31 @@ pub struct FitSummary {
     /// The ids that joins can give, also those of earlier restores that no broker has joined.
     #[serde(default)]
     pub(super) new_directory_ids: Vec<NewDirectoryId>,
-    /// The last epoch and the end offset of each usable log that the restore knew. `None` before release 0.1.3.
+    /// Each usable log that the restore knew. `None` before release 0.1.3.
     #[serde(default)]
-    pub(super) log_ends: Option<BTreeSet<(i32, i64)>>,
+    pub(super) log_ends: Option<BTreeSet<LogEnd>>,
+    /// Of the copies of this restore, and of the earlier restores on this node.
+    #[serde(default)]
+    pub(super) newest_copy: Option<NewestCopy>,
+}
+
+/// The epoch of the last record of a log, and its end offset.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct LogEnd {
+    pub(super) epoch: i32,
+    pub(super) end_offset: i64,
+    /// False if the restore had only a report of it.
+    pub(super) is_read: bool,
+}
+
+/// The copy with the latest change of the cluster, and the end of that change.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct NewestCopy {
+    pub(super) name: String,
+    pub(super) epoch: i32,
+    pub(super) end_offset: i64,
 }
 
 /// A broker with a survey.

@@ -1,7 +1,8 @@
 //! A restore with surveys that no controller has led.
 //!
 //! Its log is the newest one, but the cluster never had its records. The fit may have been wrong, for example without one of the surveys. So a
-//! new restore takes no state from these records, and lists none of them as taken back. It only keeps the retentions that the fit has found.
+//! new restore takes no state from these records, and lists none of them as taken back. It keeps the configs that the fit has found, and which
+//! topics it has brought back.
 
 use super::branches::{is_left_out, left_out_by, same_history};
 use super::copy::LogCopy;
@@ -68,6 +69,7 @@ pub(super) fn refuse_left_out(request: &RestoreRequest, newest: &LogCopy) -> Res
 
     let is_newer = |log: &KnownLog<'_>| match log.copy {
         Some(copy) => is_left_out(copy, restore),
+        // A report does not show a restore at the start of its log, so any restored log is left aside.
         None => restore.leaves_out(log.history.position()),
     };
     match known_logs(request, newest).find(is_newer) {

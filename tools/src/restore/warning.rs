@@ -96,12 +96,12 @@ impl RestoreWarning {
             | RestoreWarning::UnguardedWithCopies { .. }
             | RestoreWarning::UnguardedWithoutCopies { .. }
             | RestoreWarning::PointInsideBatch { .. }
+            | RestoreWarning::LaterChangesUnknown { .. }
             | RestoreWarning::NotUnderstood { .. } => true,
             RestoreWarning::MajorityMayStart { .. }
             | RestoreWarning::RecentRecord
             | RestoreWarning::BelowMinIsr { .. }
             | RestoreWarning::ExpiredRecords { .. }
-            | RestoreWarning::LaterChangesUnknown { .. }
             | RestoreWarning::ReplacedRecords { .. }
             | RestoreWarning::UnlistedContinuation { .. }
             | RestoreWarning::BrokersNotCompared { .. }

@@ -6,13 +6,20 @@ use kraftlog_tools::restore::{RestorePlan, RestoreRequest, RestoreWarning};
 
 /// From the copy of a broker, after all controllers are lost.
 fn planned(node_id: &'static str) -> (RestorePlan, RestoreRequest) {
+    planned_with(node_id, |_| {})
+}
+
+fn planned_with(node_id: &'static str, change: fn(&mut RestoreRequest)) -> (RestorePlan, RestoreRequest) {
     let machine = machine(false);
     let rt = machine.rt();
 
     machine.block_on(in_lane(&machine, move |disk| async move {
-        let request = RestoreRequest::find(&*disk, config_of(node_id, DIR), &["/copy".into()], "here".into())
-            .await
-            .unwrap();
+        let mut request =
+            RestoreRequest::find(&*disk, config_of(node_id, DIR), &["/copy".into()], "here".into())
+                .await
+                .unwrap();
+        change(&mut request);
+
         let plan = RestorePlan::make(&*disk, &request, &mut || rt.random()).await.unwrap();
         (plan, request)
     }))
@@ -67,4 +74,16 @@ fn an_old_copy_may_be_outdated_until_the_log_of_each_broker_is_compared() {
         let risks = plan.risks(&uncompared, &[], newest_ms + age_ms);
         assert_eq!(risks.may_be_outdated, is_outdated, "after {age_ms} ms");
     }
+}
+
+/// The plan did not advise surveys, and an old retention then deleted records.
+#[test]
+fn a_copy_that_has_lost_its_end_may_be_outdated_also_if_it_is_recent() {
+    let (plan, request) = planned_with("1", |request| {
+        let copy = request.copies[0].copy.as_mut().unwrap();
+        copy.lost_end = Some(copy.end + 1);
+        request.older_copy = Some(copy.path.clone());
+    });
+
+    assert!(plan.risks(&request, &[], plan.chosen().newest_record_ms.unwrap()).may_be_outdated);
 }

@@ -100,7 +100,7 @@ mod truth;
 mod unusual;
 mod wording;
 
-use crate::support::binary;
+use crate::support::{binary, wanted_seeds};
 use advice::Rescued;
 use round::{COPY, NODE, Round, Story};
 use seeds::Violations;
@@ -110,12 +110,12 @@ use std::path::Path;
 
 #[test]
 fn commands_agree_about_damage_and_their_advice_loses_no_record() {
-    check_stories(seeds::wanted(0..30), Story::of, "");
+    check_stories(wanted_seeds(0..30), Story::of, "");
 }
 
 #[test]
 fn what_is_unusual_is_not_called_damaged_and_hides_no_damage() {
-    check_stories(seeds::first_quarter(seeds::wanted(0..40)), Story::with_unusual, "unusual-");
+    check_stories(seeds::first_quarter(wanted_seeds(0..40)), Story::with_unusual, "unusual-");
 }
 
 /// Otherwise a warning that a directory always gets could hide that a command misses its damage.

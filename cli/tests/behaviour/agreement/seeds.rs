@@ -10,15 +10,6 @@ const SEEDS_SHOWN_MAX: usize = 8;
 /// The first command that broke each rule.
 pub(super) type Violations = BTreeMap<String, String>;
 
-/// `quick` are those of a run without `SEEDS`.
-pub(super) fn wanted(quick: Range<u64>) -> Range<u64> {
-    let Ok(text) = std::env::var("SEEDS") else { return quick };
-    let number = |text: &str| text.parse::<u64>().expect("SEEDS is a number, or a range such as 0..100");
-
-    text.split_once("..")
-        .map_or_else(|| number(&text)..number(&text) + 1, |(start, end)| number(start)..number(end))
-}
-
 pub(super) fn first_quarter(seeds: Range<u64>) -> Range<u64> {
     seeds.start..seeds.start + seeds.end.saturating_sub(seeds.start).div_ceil(4)
 }

@@ -16,6 +16,7 @@ mod plan;
 mod repetition;
 mod rules;
 mod script;
+mod series;
 mod sources;
 mod split_acls;
 mod stopped;

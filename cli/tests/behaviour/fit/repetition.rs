@@ -9,17 +9,17 @@ use kraftlog_codecs::metadata::NoOpRecord;
 use kraftlog_tools::restore::SUSPENDED_SETTINGS;
 use serde_json::Value;
 
-const SCRIPT: &str = "d1/__cluster_metadata-0/kraftlog.settings.sh";
+pub(super) const SCRIPT: &str = "d1/__cluster_metadata-0/kraftlog.settings.sh";
 const SUMMARY: &str = "d1/__cluster_metadata-0/kraftlog.fit";
-const ONE_DAY: &str = "86400000";
-const THIRTY_DAYS: &str = "2592000000";
+pub(super) const ONE_DAY: &str = "86400000";
+pub(super) const THIRTY_DAYS: &str = "2592000000";
 
-fn restore(cluster: &Cluster, words: &str) -> Value {
+pub(super) fn restore(cluster: &Cluster, words: &str) -> Value {
     serde_json::from_str(&succeeded(cluster.run(&format!("{words} --yes --output json")))).unwrap()
 }
 
 #[track_caller]
-fn assert_script_sets(cluster: &Cluster, retention_ms: &str) {
+pub(super) fn assert_script_sets(cluster: &Cluster, retention_ms: &str) {
     let script = String::from_utf8(cluster.place.read(SCRIPT)).unwrap();
     assert!(script.contains(&format!("--topic audit --add-config retention.ms={retention_ms} ")), "{script}");
 }
@@ -185,7 +185,11 @@ fn settings_of_an_operator_that_equal_the_suspension_are_not_taken_for_that_of_t
     restore(&cluster, "--older-copy older");
 
     let report = restore(&cluster, "--older-copy older --from backup");
-    assert_eq!(topic(&report, "audit")["earlierSettings"].get("retention.ms"), None, "it stays suspended");
+    assert_eq!(
+        topic(&report, "audit")["earlierSettings"].as_object().unwrap().get("retention.ms"),
+        None,
+        "it stays suspended"
+    );
 }
 
 #[test]
@@ -199,7 +203,11 @@ fn a_retention_that_the_first_restore_did_not_know_stays_unknown() {
 
     for more in ["", "--drop-expired"] {
         let report = cluster.restore(&format!("--at {point} {more}"));
-        assert_eq!(topic(&report, "audit")["earlierSettings"].get("retention.ms"), None, "{more}");
+        assert_eq!(
+            topic(&report, "audit")["earlierSettings"].as_object().unwrap().get("retention.ms"),
+            None,
+            "{more}"
+        );
     }
 }
 
@@ -289,12 +297,8 @@ fn after_an_unused_restore_a_plan_takes_back_and_keeps_the_same_as_on_an_empty_d
 
         let lines =
             |report: &Value, list: &str| report["takenBack"][list].as_array().cloned().unwrap_or_default();
-        for list in expected["takenBack"]
-            .as_object()
-            .into_iter()
-            .chain(report["takenBack"].as_object())
-            .flat_map(|all| all.keys())
-        {
+        assert!(!second.ends_with("422") || !lines(&expected, "access").is_empty(), "{expected}");
+        for list in ["access", "settings"] {
             assert_eq!(lines(&report, list), lines(&expected, list), "{first}, then {second}");
         }
         for name in ["audit", "late-changelog", "orders"] {

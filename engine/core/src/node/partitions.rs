@@ -61,9 +61,9 @@ impl UnknownTopics {
         self.0.len()
     }
 
-    /// The directories of a removed topic may still exist.
+    /// Removes the topic that this record creates or deletes. The directories of a deleted topic may still exist.
     #[inline]
-    pub fn add(&mut self, record: &MetadataRecord<'_>) {
+    pub fn remove_named_by(&mut self, record: &MetadataRecord<'_>) {
         match record {
             _ if self.0.is_empty() => {}
             MetadataRecord::Topic(topic) => drop(self.0.remove(&topic.topic_id)),

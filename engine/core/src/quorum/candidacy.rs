@@ -41,7 +41,8 @@ impl Member {
     /// # Errors
     /// This node is no [voter](Member::is_voter), or leads; or its log could not store the election. `Retry` if it campaigns already, if it
     /// is a [new voter](Member::is_new_voter) that must catch up first, or if a voter is missing in the first election. Report that, and follow.
-    /// [`QuorumError::LostLog`] if it is the only voter, and its log lacks the topic of a partition in its log directories.
+    /// [`QuorumError::LostLog`] if it is the only voter, and its log lacks the topic of a partition in its log directories. That can also be
+    /// a deleted topic, if the log no longer has the deletion. This check reads the log, so it can also fail as a replay does.
     ///
     /// # Cancel safety
     /// The node may be in the next epoch, but does not lead it.

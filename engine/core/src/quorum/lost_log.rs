@@ -3,8 +3,8 @@
 //! A broker creates a partition only for a committed record, so this node has lost its log, or has an older copy of it. If it led, the
 //! brokers would rename the partitions of that topic to `*-stray`. It may still follow a leader.
 //!
-//! The partitions of a deleted topic stay while no broker runs. They are accepted as long as the log has the deletion. After that, nothing
-//! tells them from those of a lost topic, and they are refused, as in `kraftlog verify`.
+//! The partitions of a deleted topic stay while no broker runs. They are accepted until the log start has passed the deletion. After
+//! that, they look like those of a lost topic, and are refused. So are the partitions of a topic that a restore has left out.
 
 use super::error::QuorumError;
 use super::member::Member;
@@ -25,9 +25,9 @@ impl Member {
         });
         let mut topics = found.await?.unwrap_or_default();
 
-        self.find_topics(&mut topics, None).await?;
+        self.remove_topics_in_log(&mut topics, None).await?;
         // A deletion may be older than the newest snapshot.
-        self.find_topics(&mut topics, Some(self.log().start_offset())).await?;
+        self.remove_topics_in_log(&mut topics, Some(self.log().start_offset())).await?;
 
         match topics.first_partition() {
             Some(partition) => Err(QuorumError::LostLog { partition: partition.to_owned() }.into()),
@@ -36,7 +36,11 @@ impl Member {
     }
 
     /// Reads from this offset, or from the newest snapshot, until no topic is unknown.
-    async fn find_topics(&self, topics: &mut UnknownTopics, from: Option<Offset>) -> Result<(), EngineError> {
+    async fn remove_topics_in_log(
+        &self,
+        topics: &mut UnknownTopics,
+        from: Option<Offset>,
+    ) -> Result<(), EngineError> {
         // After a restart, the node does not know yet which records are committed.
         let mut replay = self.log().replay(from).with_uncommitted();
 
@@ -50,7 +54,7 @@ impl Member {
             for record in batch.records()? {
                 let record = record?;
                 let invalid = |cause| HistoryError::BadRecord { at: Offset(record.offset), cause };
-                topics.add(&MetadataRecord::decode(record.payload()).map_err(invalid)?.record);
+                topics.remove_named_by(&MetadataRecord::decode(record.payload()).map_err(invalid)?.record);
             }
         }
         Ok(())

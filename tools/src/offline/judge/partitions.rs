@@ -8,6 +8,8 @@ use crate::offline::kind::{Kind, Remedy};
 use crate::offline::report::NodeReport;
 use kraftlog_core::internal::UnknownTopics;
 
+const AFTER_RESTORE: &str = "the restored copy lacks them; copy these partitions to another place, because the start renames them to *-stray. For a controller on kraftlog, move them there, because it does not lead beside them";
+
 /// `log` is the report of the log that lacks these topics.
 pub(crate) fn lost_topics(topics: &UnknownTopics, log: &NodeReport) -> Option<Finding> {
     let expected = format!("the topic of the partition {}", topics.first_partition()?.display());
@@ -31,9 +33,5 @@ pub(super) fn check_topics(topics: &UnknownTopics, report: &mut NodeReport) {
     };
     let was_accepted =
         report.history.restores().last().is_some_and(|restore| restore.epoch == report.history.position().0);
-    report.add(if was_accepted {
-            finding.as_note("the restored copy lacks them; copy these partitions to another place, because the start renames them to *-stray")
-        } else {
-            finding
-        });
+    report.add(if was_accepted { finding.as_note(AFTER_RESTORE) } else { finding });
 }

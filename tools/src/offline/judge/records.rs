@@ -206,7 +206,7 @@ impl Records {
     #[inline]
     fn check_record(&mut self, source: Source<'_>, offset: i64, framed: &Framed<'_>) {
         let record = &framed.record;
-        self.unknown_topics.add(record);
+        self.unknown_topics.remove_named_by(record);
         if let Some(unknown) = Unknown::of_record(record) {
             self.add_unknown(source, offset, &unknown);
         }

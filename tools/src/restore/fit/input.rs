@@ -37,14 +37,15 @@ pub struct FitInput<'a> {
     pub brokers_without_later_log: BTreeSet<i32>,
     /// That of the controller. The surveys have those of the brokers.
     pub authorization: Option<Authorization>,
-    /// The last states of the logs that `later` does not continue. Where only one state can decide, `later` has priority.
+    /// The last states of the logs that `later` does not continue, and the result of an unused fit. Where only one state can decide,
+    /// `later` has priority.
     pub(crate) branches: Vec<&'a Image>,
     /// `None` if the caller does the tasks, and cannot change the id of a directory.
     pub(crate) guard: Option<GuardRequest>,
     pub(crate) last_fit: LastFit,
 }
 
-/// What the last restore of this controller has found. A slip may have interrupted its steps.
+/// What the last restore of this controller has found. The operator may not have finished its steps.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct LastFit {
     pub(crate) epoch: i32,

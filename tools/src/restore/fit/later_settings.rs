@@ -43,14 +43,14 @@ impl<'a> LaterTopic<'a> {
         for key in RETENTION_SETTINGS {
             let own = match earlier.get(key) {
                 Some(value) => value.as_deref(),
-                None if is_suspended(key) => continue,
+                None if is_part_of_suspension(key) => continue,
                 None => configs.get(key).map(ConfigValue::as_str),
             };
 
             let later_own = match self.later.pending.and_then(|pending| pending.get(key)) {
                 Some(value) => value.as_deref(),
                 // The other fit did not know a value either.
-                None if is_suspended(key) && self.later.pending.is_some() => {
+                None if is_part_of_suspension(key) && self.later.pending.is_some() => {
                     earlier.remove(key);
                     continue;
                 }
@@ -74,7 +74,7 @@ impl<'a> LaterTopic<'a> {
                 [(restored, Some(later))] if !keeps_less(Some(later), restored) => {
                     earlier.insert(key.to_owned(), Some(later.to_owned()))
                 }
-                _ if is_suspended(key) => earlier.remove(key),
+                _ if is_part_of_suspension(key) => earlier.remove(key),
                 // This key removes no record while the policy and the retention are suspended.
                 _ => earlier.remove(CLEANUP_POLICY),
             };
@@ -82,12 +82,12 @@ impl<'a> LaterTopic<'a> {
 
         // The suspended policy is `delete`, so a limit would remove records of a topic that was compacted.
         if !earlier.contains_key(CLEANUP_POLICY) {
-            earlier.retain(|key, _| key == UNCLEAN_ELECTION || !is_suspended(key));
+            earlier.retain(|key, _| key == UNCLEAN_ELECTION || !is_part_of_suspension(key));
         }
     }
 }
 
-fn is_suspended(key: &str) -> bool {
+fn is_part_of_suspension(key: &str) -> bool {
     SUSPENDED_SETTINGS.iter().any(|(suspended, _)| *suspended == key)
 }
 

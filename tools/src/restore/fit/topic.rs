@@ -75,7 +75,7 @@ impl<'a> Fitter<'a> {
     /// Those in the copy, or else the last ones in any log. `None` if no log has the topic.
     fn last_configs(&self, name: &str, topic: &Candidate<'_>) -> Option<StateConfigs<'a>> {
         let in_state =
-            |state: &Image| has_topic(state, name, topic).then(|| self.configs_in(state, name, topic));
+            |state: &Image| has_topic(state, name, topic).then(|| self.state_configs(state, name, topic));
 
         let in_later = |later: &Image| {
             in_state(later).filter(|_| !self.input.last_fit.has_adopted_without_configs(later, topic.id))
@@ -89,7 +89,8 @@ impl<'a> Fitter<'a> {
     }
 
     /// `state` has the topic.
-    fn configs_in(&self, state: &Image, name: &str, topic: &Candidate<'_>) -> StateConfigs<'a> {
+    fn state_configs(&self, state: &Image, name: &str, topic: &Candidate<'_>) -> StateConfigs<'a> {
+        // This node's summary belongs to the result of its fit. For other states, only the summary of the chosen copy is known.
         let of_last_fit = self.input.last_fit.topic_in(state, topic.id).map(|last| &last.earlier_settings);
         let pending = of_last_fit.or(self.input.earlier_settings.get(name));
 
@@ -146,7 +147,7 @@ impl<'a> Fitter<'a> {
                 .last_fit
                 .topic_in(states.later, topic.id)
                 .is_none_or(FittedTopic::has_known_configs);
-            is_known.then(|| LaterTopic { states, later: self.configs_in(states.later, name, topic) })
+            is_known.then(|| LaterTopic { states, later: self.state_configs(states.later, name, topic) })
         };
         self.states.iter().filter_map(in_later).collect()
     }

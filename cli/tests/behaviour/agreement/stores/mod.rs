@@ -16,7 +16,7 @@ use super::dice::Dice;
 use super::said::Said;
 use super::seeds::{self, Violations};
 use crate::backup::SECRET;
-use crate::support::{DYNAMIC, Place, binary};
+use crate::support::{DYNAMIC, Place, binary, wanted_seeds};
 use std::process::Command;
 use story::{CAPTURES, Manifest, Store, Story};
 
@@ -45,7 +45,7 @@ struct Round {
 
 #[test]
 fn commands_agree_about_damaged_backups_alone_and_beside_others() {
-    seeds::check(seeds::wanted(0..40), play, |seed| Story::of(&mut Dice(seed)).events);
+    seeds::check(wanted_seeds(0..40), play, |seed| Story::of(&mut Dice(seed)).events);
 }
 
 fn play(seed: u64) -> Violations {

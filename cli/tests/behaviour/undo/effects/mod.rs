@@ -22,6 +22,7 @@ mod records;
 mod round;
 mod state;
 
+use crate::support::wanted_seeds;
 use round::{Counts, Round};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -34,7 +35,7 @@ const SEEDS_SHOWN_MAX: usize = 8;
 
 #[test]
 fn a_revert_has_only_the_effects_that_its_plan_shows() {
-    let seeds = wanted_seeds();
+    let seeds = wanted_seeds(QUICK_SEEDS);
     let mut counts = Counts::default();
     let mut broken = BTreeMap::<&str, Vec<(u64, String)>>::new();
 
@@ -57,15 +58,5 @@ fn a_revert_has_only_the_effects_that_its_plan_shows() {
     if seeds == QUICK_SEEDS || seeds.count() >= ROUNDS_WITH_EVERYTHING_MIN {
         let Counts { applied, held, marked, interferences, continuations } = counts;
         assert!(![applied, held, marked, interferences, continuations].contains(&0), "{counts:?}");
-    }
-}
-
-fn wanted_seeds() -> Range<u64> {
-    let Ok(text) = std::env::var("SEEDS") else { return QUICK_SEEDS };
-    let number = |text: &str| text.parse::<u64>().expect("SEEDS is a number, or a range such as 0..100");
-
-    match text.split_once("..") {
-        Some((start, end)) => number(start)..number(end),
-        None => number(&text)..number(&text) + 1,
     }
 }
