@@ -43,8 +43,15 @@ impl RestoreError {
             | RestoreError::Unsound { dir, lacks_records: true, .. } => {
                 vec![("if there is no better copy, see what is missing in", dir)]
             }
-            RestoreError::RestoredFromOlder { other: Some(other), .. } => {
-                vec![("to keep them, stop the restored controller, and restore again from", other)]
+            RestoreError::RestoredFromOlder { here, other: Some(other), .. } => {
+                let mut ways = vec![(
+                    "to keep them, stop the restored controller, and restore again from",
+                    other.as_path(),
+                )];
+                if is_earlier_point {
+                    ways.push(("only if that copy begins after the point, take its longer retentions, and the state from", here));
+                }
+                ways
             }
             RestoreError::AlreadyRestored { dir } if dir == own => {
                 vec![(

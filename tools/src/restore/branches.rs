@@ -33,7 +33,7 @@ impl<'a> BranchEnds<'a> {
 
         let mut branches = Vec::new();
         for copy in own_branch.chain(with(|both| both.is_truncated)).chain(left_out) {
-            if !branches.iter().chain([&newest]).any(|end| continues(end, copy)) {
+            if !branches.iter().chain([&newest]).any(|end| continues(end, &copy.report.history)) {
                 branches.push(copy);
             }
         }
@@ -49,9 +49,9 @@ impl<'a> BranchEnds<'a> {
         replaced_logs(request, self.newest).filter(|(log, _)| !self.is_in_branch(log.history))
     }
 
-    /// True if one of the branches has the last record of this log.
+    /// True if one of the branches has the last record of this log, or a later snapshot.
     pub(super) fn is_in_branch(&self, history: &History) -> bool {
-        self.branches.iter().any(|end| has_last_record(end, history))
+        self.branches.iter().any(|end| continues(end, history))
     }
 }
 
@@ -87,9 +87,8 @@ pub(super) fn has_last_record(copy: &LogCopy, other: &History) -> bool {
     matches!(copy.report.history.relation(other), Relation::Equal | Relation::Ahead)
 }
 
-/// Also true if they end with the same record, or if `copy` ends before the log of `end` begins.
-fn continues(end: &LogCopy, copy: &LogCopy) -> bool {
-    let history = &copy.report.history;
+/// Also true if they end with the same record, or if `history` ends before the log of `end` begins.
+fn continues(end: &LogCopy, history: &History) -> bool {
     has_last_record(end, history)
-        || (end.report.history.relation(history) == Relation::Unknown && end.last_change().1 >= copy.end)
+        || (end.report.history.relation(history) == Relation::Unknown && end.last_change().1 >= history.end)
 }

@@ -63,6 +63,11 @@ pub(super) async fn check_repetition(
 /// not restored.
 fn has_new_records(request: &RestoreRequest, summary: &FitSummary) -> bool {
     let Some(ends) = &summary.log_ends else { return false };
+    // A damaged copy may have such records, and only a new plan warns of that.
+    if unusable_copies(request) > summary.unusable_copies {
+        return true;
+    }
+
     let is_known = |log: LogEnd| {
         let covers = |seen: &LogEnd| {
             seen.epoch == log.epoch && seen.end_offset >= log.end_offset && (seen.is_read || !log.is_read)
@@ -77,6 +82,11 @@ fn has_new_records(request: &RestoreRequest, summary: &FitSummary) -> bool {
 
 pub(super) fn log_ends(request: &RestoreRequest) -> BTreeSet<LogEnd> {
     logs(request).map(|(end, _)| end).collect()
+}
+
+pub(super) fn unusable_copies(request: &RestoreRequest) -> usize {
+    let named = request.copies.iter().filter(|found| found.path != request.config.metadata_dir());
+    named.filter(|found| found.copy.is_err()).count()
 }
 
 /// Each usable copy, and each log on another machine. Unlike `known_logs`, it also has those whose reports lack the epochs.

@@ -127,8 +127,20 @@ fn the_advice_leads_to_the_old_log_of_the_node_after_a_restore_to_a_point() {
         .expect(5, "__cluster_metadata-0/kraftlog.old-N, so name that folder");
 
     let refusal = cluster.run("--from own.json d1/__cluster_metadata-0/kraftlog.old-1 --at 7").err;
-    let plan = flat(&succeeded(cluster.place.shell(&format!("{} --yes", refusal.lines().last().unwrap()))));
+    let command = refusal.lines().find(|line| line.contains("--older-copy")).unwrap();
+    let plan = flat(&succeeded(cluster.place.shell(&format!("{command} --yes"))));
     assert!(plan.contains("kraftlog.old-1, up to offset 7"), "{plan}");
+    assert_script_sets(&cluster, THIRTY_DAYS);
+}
+
+#[test]
+fn the_advice_for_a_newer_copy_that_lacks_the_point_keeps_its_retention() {
+    let cluster = three_copies(Afterwards::Cleaning);
+    restore(&cluster, "--from older --at 6");
+
+    let refusal = cluster.refusal("--from older --at 6");
+    let plan = flat(&succeeded(cluster.place.shell(&format!("{} --yes", refusal.lines().last().unwrap()))));
+    assert!(!plan.contains("is short again"), "{plan}");
     assert_script_sets(&cluster, THIRTY_DAYS);
 }
 

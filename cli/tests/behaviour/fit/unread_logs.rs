@@ -53,6 +53,16 @@ fn a_damaged_newer_copy_gives_a_warning_and_a_sound_one_none() {
 }
 
 #[test]
+fn a_damaged_newer_copy_gives_the_warning_also_if_a_repeated_restore_adds_it() {
+    let (cluster, last) = history();
+    damage(&cluster, "backup", cluster.place.read(&format!("older/{SEGMENT}")).len());
+    succeeded(cluster.run("--older-copy older --yes"));
+
+    assert_warns(&cluster, "--older-copy older --from backup --yes", last, "backup");
+    cluster.run("--older-copy older --from backup --yes").expect(0, "Nothing to restore");
+}
+
+#[test]
 fn a_damaged_older_copy_gives_no_warning() {
     let (cluster, last) = history();
     damage(&cluster, "older", 0);
