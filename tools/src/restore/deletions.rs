@@ -2,7 +2,7 @@
 
 use super::copy::LogCopy;
 use super::fit::{DeletedTopic, TopicConfigs, configs_in, copy_of};
-use crate::offline::{ChangeOptions, ChangeReader, Passage, StateError};
+use crate::offline::{ChangeOptions, ChangeReader, LastRestore, Passage, StateError};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::{Epoch, Offset};
 use kraftlog_image::{Change, ConfigResource, Difference, Event};
@@ -15,11 +15,13 @@ pub(super) async fn deleted_topics(
     disk: &dyn Disk,
     copies: &[&LogCopy],
 ) -> Result<BTreeMap<Uuid, DeletedTopic>, IoError> {
-    let mut deletions = Deletions::default();
+    let mut topics = BTreeMap::new();
 
     for copy in copies.iter().rev() {
+        let restores = copy.report.history.restores().into_iter().chain(copy.last_restore()).collect();
+        let mut deletions = Deletions { topics: &mut topics, copy, restores, cleared: None };
         let visit = |passage: Passage<'_>| {
-            deletions.add(copy, passage);
+            deletions.add(passage);
             ControlFlow::Continue(())
         };
 
@@ -28,7 +30,7 @@ pub(super) async fn deleted_topics(
             return Err(error);
         }
     }
-    Ok(deletions.topics.into_iter().map(|(id, (_, topic))| (id, topic)).collect())
+    Ok(topics.into_iter().map(|(id, (_, topic))| (id, topic)).collect())
 }
 
 /// How long a copy knows the configs of a deleted topic. The greater value has the later configs.
@@ -40,34 +42,34 @@ enum KnownUntil {
     Deletion,
 }
 
-impl KnownUntil {
-    fn of_removal(copy: &LogCopy, offset: Offset) -> KnownUntil {
-        let epoch =
-            copy.report.history.starts.iter().rfind(|start| start.offset <= offset).map(|start| start.epoch);
-        let mut restores = copy.report.history.restores().into_iter().chain(copy.last_restore());
-
-        match restores.find(|restore| Some(restore.epoch) == epoch) {
-            Some(restore) => KnownUntil::End(restore.copy_epoch, restore.copy_end),
-            None => KnownUntil::Deletion,
-        }
-    }
-}
-
-#[derive(Default)]
-struct Deletions {
-    topics: BTreeMap<Uuid, (KnownUntil, DeletedTopic)>,
+/// Adds the deletions of one copy to `topics`.
+struct Deletions<'a> {
+    topics: &'a mut BTreeMap<Uuid, (KnownUntil, DeletedTopic)>,
+    copy: &'a LogCopy,
+    restores: Vec<LastRestore>,
     /// The configs that the last records have removed from one topic. A fit does that before it removes the topic.
     cleared: Option<(ConfigResource, TopicConfigs)>,
 }
 
-impl Deletions {
+impl Deletions<'_> {
+    /// For a topic that the record at this offset removes.
+    fn known_until(&self, offset: Offset) -> KnownUntil {
+        let start = self.copy.report.history.starts.iter().rfind(|start| start.offset <= offset);
+        let epoch = start.map(|start| start.epoch);
+
+        match self.restores.iter().find(|restore| Some(restore.epoch) == epoch) {
+            Some(restore) => KnownUntil::End(restore.copy_epoch, restore.copy_end),
+            None => KnownUntil::Deletion,
+        }
+    }
+
     fn keep_latest(&mut self, id: Uuid, until: KnownUntil, topic: DeletedTopic) {
         if self.topics.get(&id).is_none_or(|(kept, _)| *kept <= until) {
             self.topics.insert(id, (until, topic));
         }
     }
 
-    fn add(&mut self, copy: &LogCopy, passage: Passage<'_>) {
+    fn add(&mut self, passage: Passage<'_>) {
         let cleared = self.cleared.take();
         let cleared_of = |resource: &ConfigResource| {
             cleared.filter(|(owner, _)| owner == resource).map(|(_, configs)| configs).unwrap_or_default()
@@ -92,7 +94,7 @@ impl Deletions {
                 if configs.is_empty() {
                     configs = cleared_of(&ConfigResource::topic(topic.name()));
                 }
-                let until = KnownUntil::of_removal(copy, offset);
+                let until = self.known_until(offset);
                 self.keep_latest(topic.id(), until, DeletedTopic::at_deletion(topic, configs));
             }
             Passage::Gap { from, before: Some(before), after, .. } => {

@@ -15,7 +15,7 @@ use kraftlog_io::{Disk, IoError};
 use std::path::{Path, PathBuf};
 
 /// Directories with the old files of the node, with a number.
-const OLD_DIR: &str = "kraftlog.old-";
+pub(super) const OLD_DIR: &str = "kraftlog.old-";
 
 /// Why the old files may be the only good copy of some records.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -4,9 +4,10 @@
 
 use super::branches::has_last_record;
 use super::broker::BrokerJoin;
-use super::copy::LogCopy;
+use super::copy::{LogCopy, read_directory};
 use super::error::RestoreError;
 use super::fit::FitChoices;
+use super::old_files::OLD_DIR;
 use super::quorum::QuorumKind;
 use super::request::RestoreRequest;
 use super::source::RestoreSource;
@@ -44,7 +45,7 @@ pub(super) async fn check_repetition(
     let has_options =
         [named_end(request), None].into_iter().any(|end| options_hash(request, end) == summary.options_hash);
     if summary.brokers == brokers && has_options && !may_differ && has_joined {
-        if !has_new_records(request, &summary) {
+        if !has_new_records(disk, request, &summary).await {
             return Ok(true);
         }
         // The other controllers may have this log. The refusal advises to name it.
@@ -61,10 +62,10 @@ pub(super) async fn check_repetition(
 
 /// True if a log has records of the cluster that the earlier restore did not see. Such records can raise a retention, also if they are
 /// not restored.
-fn has_new_records(request: &RestoreRequest, summary: &FitSummary) -> bool {
+async fn has_new_records(disk: &dyn Disk, request: &RestoreRequest, summary: &FitSummary) -> bool {
     let Some(ends) = &summary.log_ends else { return false };
     // A damaged copy may have such records, and only a new plan warns of that.
-    if unusable_copies(request) > summary.unusable_copies {
+    if !unusable_logs(disk, request).await.is_subset(&summary.unusable_logs) {
         return true;
     }
 
@@ -84,9 +85,22 @@ pub(super) fn log_ends(request: &RestoreRequest) -> BTreeSet<LogEnd> {
     logs(request).map(|(end, _)| end).collect()
 }
 
-pub(super) fn unusable_copies(request: &RestoreRequest) -> usize {
+/// A hash of how far each unusable copy reaches, because a newer one may take its name. The name counts if nothing else is known.
+pub(super) async fn unusable_logs(disk: &dyn Disk, request: &RestoreRequest) -> BTreeSet<u64> {
     let named = request.copies.iter().filter(|found| found.path != request.config.metadata_dir());
-    named.filter(|found| found.copy.is_err()).count()
+    let mut hashes = BTreeSet::new();
+
+    for found in named.filter(|found| found.copy.is_err()) {
+        let identity = match read_directory(disk, &found.path).await.map(|directory| directory.report) {
+            Ok(report) => {
+                let extent = report.log.map(|log| (log.last_epoch.0, log.end.0, log.bytes));
+                json!([extent, report.reached.map(|offset| offset.0)])
+            }
+            Err(_) => json!(real_path(&found.path).display().to_string()),
+        };
+        hashes.insert(XxHash64::oneshot(0, identity.to_string().as_bytes()));
+    }
+    hashes
 }
 
 /// Each usable copy, and each log on another machine. Unlike `known_logs`, it also has those whose reports lack the epochs.
@@ -111,7 +125,7 @@ pub(super) fn newest_copy(request: &RestoreRequest) -> Option<NewestCopy> {
 
     // A later plan prints this name. By then, the node's own log is among the old files.
     let is_own = copy.path == request.config.metadata_dir();
-    let path = if is_own { copy.report.part_dir.join("kraftlog.old-N") } else { copy.path.clone() };
+    let path = if is_own { copy.report.part_dir.join(format!("{OLD_DIR}N")) } else { copy.path.clone() };
     Some(NewestCopy { name: path.display().to_string(), epoch: epoch.0, end_offset: end.0 })
 }
 

@@ -47,9 +47,9 @@ pub struct FitSummary {
     /// Each usable log that the restore knew. `None` before release 0.1.3.
     #[serde(default)]
     pub(super) log_ends: Option<BTreeSet<LogEnd>>,
-    /// The number of copies that it could not use, without the node's own log.
+    /// A hash for each copy that it could not use, without the node's own log.
     #[serde(default)]
-    pub(super) unusable_copies: usize,
+    pub(super) unusable_logs: BTreeSet<u64>,
     /// Of the copies of this restore, and of the earlier restores on this node.
     #[serde(default)]
     pub(super) newest_copy: Option<NewestCopy>,

@@ -63,6 +63,20 @@ fn a_damaged_newer_copy_gives_the_warning_also_if_a_repeated_restore_adds_it() {
 }
 
 #[test]
+fn a_repeated_restore_warns_if_a_newer_damaged_copy_takes_the_name_of_an_older_one() {
+    let (cluster, last) = history();
+    succeeded(cluster.place.shell("cp -r older damaged"));
+    damage(&cluster, "damaged", 0);
+    let options = "--older-copy older --from damaged --yes";
+    assert_knows_all(&cluster, options);
+    cluster.run(options).expect(0, "Nothing to restore");
+
+    succeeded(cluster.place.shell("rm -r damaged && cp -r backup damaged"));
+    damage(&cluster, "damaged", 0);
+    assert_warns(&cluster, options, last, "damaged");
+}
+
+#[test]
 fn a_damaged_older_copy_gives_no_warning() {
     let (cluster, last) = history();
     damage(&cluster, "older", 0);
