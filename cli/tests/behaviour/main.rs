@@ -45,6 +45,7 @@ mod new_voter_advice;
 mod not_understood;
 #[cfg(feature = "observe")]
 mod observe;
+mod older_log;
 mod one_verdict;
 mod open_after_loss;
 mod other_nodes;

@@ -10,7 +10,7 @@ use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_core::Offset;
-use kraftlog_core::internal::UnknownTopics;
+use kraftlog_core::internal::{Lack, UnknownPartitions};
 use kraftlog_io::{Disk, IoError};
 
 /// The offsets at which an only voter has elected itself, while no other node is known to have led just before. If another log has
@@ -56,15 +56,15 @@ async fn self_elections(disk: &dyn Disk, log: &NodeReport) -> Result<Vec<Offset>
 }
 
 /// True if the replaced records of `older` create a topic that has a partition beside one of the logs. A broker applies only committed
-/// records.
+/// records. A new partition of an older topic proves nothing, because the next leader can create the same one again.
 pub(super) async fn of_topic_in_use(
     disk: &dyn Disk,
     older: &NodeReport,
     newer: &NodeReport,
     at: Offset,
 ) -> Result<bool, IoError> {
-    let mut topics = UnknownTopics::in_dirs(disk, &[older.path.clone(), newer.path.clone()]).await;
-    let all = topics.count();
+    let mut unknown = UnknownPartitions::in_dirs(disk, &[older.path.clone(), newer.path.clone()], None).await;
+    let all = unknown.count(Lack::Topic);
     if all == 0 {
         return Ok(false);
     }
@@ -72,11 +72,11 @@ pub(super) async fn of_topic_in_use(
     let chain = Chain::newest(disk, older).await?;
     let read = chain.records(disk, |place, record| {
         if matches!(record, MetadataRecord::Topic(_)) && place.is_some_and(|(offset, _)| offset >= at) {
-            topics.remove_named_by(&record);
+            unknown.add(&record);
         }
     });
     read.await?;
-    Ok(topics.count() < all)
+    Ok(unknown.count(Lack::Topic) < all)
 }
 
 /// The leader of a leader change.

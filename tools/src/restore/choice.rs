@@ -12,12 +12,12 @@ use super::error::RestoreError;
 use super::missing::Missing;
 use super::request::{CopyPosition, RestoreRequest};
 use super::state::RestoredState;
-use crate::offline::judge::partitions::lost_topics;
+use crate::offline::judge::partitions::lost_partitions;
 use crate::offline::truncation::SelfElections;
 use crate::offline::{Comparison, EpochStart, Finding, History, NodeReport, Relation, relation};
 use kraftlog_codecs::epochs::EpochEntry;
 use kraftlog_core::Offset;
-use kraftlog_core::internal::UnknownTopics;
+use kraftlog_core::internal::{Lack, UnknownPartitions};
 use kraftlog_io::Disk;
 use std::cmp::Reverse;
 
@@ -235,26 +235,29 @@ fn had_other_records(reached: Option<Offset>, epochs: &[EpochEntry], chosen: &Lo
     reached > Some(chosen.end) || has_later_epoch || chosen.report.history.starts.iter().any(begins_elsewhere)
 }
 
-/// The partitions of this node whose topics the chosen copy does not have. Some may have been deleted while the node was stopped. If the
-/// copy has none of the topics, it probably began again, and is refused unless `may_begin_again`.
+/// The partitions of this node that the chosen copy does not assign to it. Some may have been deleted or moved while the node was stopped.
+/// If the copy has none of their topics, it probably began again, and is refused unless `may_begin_again`.
 pub(super) async fn unknown_partitions(
     disk: &dyn Disk,
     request: &RestoreRequest,
     chosen: &LogCopy,
     may_begin_again: bool,
 ) -> Result<Option<Finding>, RestoreError> {
-    let mut topics = UnknownTopics::in_dirs(disk, &request.config.all_dirs()).await;
-    let all = topics.count();
+    let mut unknown =
+        UnknownPartitions::in_dirs(disk, &request.config.all_dirs(), Some(request.config.node_id())).await;
+    let all = unknown.count(Lack::Topic);
     if all > 0 {
-        chosen.chain.records(disk, |_, record| topics.remove_named_by(&record)).await?;
+        chosen.chain.records(disk, |_, record| unknown.add(&record)).await?;
     }
 
-    match lost_topics(&topics, &chosen.report) {
-        Some(finding) if topics.count() == all && !may_begin_again => Err(RestoreError::Unsound {
-            dir: chosen.path.clone(),
-            finding: Box::new(finding),
-            lacks_records: true,
-        }),
+    match lost_partitions(&unknown, &chosen.report) {
+        Some(finding) if unknown.count(Lack::Topic) == all && !may_begin_again => {
+            Err(RestoreError::Unsound {
+                dir: chosen.path.clone(),
+                finding: Box::new(finding),
+                lacks_records: true,
+            })
+        }
         finding => Ok(finding.filter(|finding| !chosen.report.findings.contains(finding))),
     }
 }

@@ -49,6 +49,7 @@ pub(crate) mod partitions;
 mod plan;
 mod start;
 mod survey;
+pub(crate) mod unknown_partitions;
 
 pub use cluster_id::ClusterId;
 pub use config::{NodeConfig, ProcessRole, StaticVoter};

@@ -1,13 +1,11 @@
 //! The directories of the partitions in a log directory, and the topic that each belongs to.
 
 use crate::recover::found::small_file;
-use kraftlog_codecs::metadata::{MetadataRecord, TopicRecord};
 use kraftlog_codecs::names::{self, PartitionDir, PartitionDirState};
 use kraftlog_codecs::partition_metadata::PartitionMetadata;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::disk::list_through_links;
 use kraftlog_io::{Disk, EntryKind, IoError};
-use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 
 /// Kafka reads two lines, and ignores the rest.
@@ -42,49 +40,6 @@ impl TopicId {
     }
 }
 
-/// The topics that no record has named so far, each with one of its partitions.
-#[derive(Debug, Clone, Default)]
-pub struct UnknownTopics(HashMap<Uuid, PathBuf>);
-
-impl UnknownTopics {
-    /// All topics with a partition in use.
-    pub async fn in_dirs(disk: &dyn Disk, log_dirs: &[PathBuf]) -> UnknownTopics {
-        let mut topics = HashMap::new();
-        for (id, path) in partitions_in_use(disk, log_dirs).await {
-            topics.entry(id).or_insert(path);
-        }
-        UnknownTopics(topics)
-    }
-
-    /// The number of topics.
-    pub fn count(&self) -> usize {
-        self.0.len()
-    }
-
-    /// Removes the topic that this record creates or deletes. The directories of a deleted topic may still exist.
-    #[inline]
-    pub fn remove_named_by(&mut self, record: &MetadataRecord<'_>) {
-        match record {
-            _ if self.0.is_empty() => {}
-            MetadataRecord::Topic(topic) => drop(self.0.remove(&topic.topic_id)),
-            MetadataRecord::RemoveTopic(topic) => drop(self.0.remove(&topic.topic_id)),
-            // It may be about any topic.
-            MetadataRecord::Unknown(unknown) if unknown.api_key == TopicRecord::API_KEY => self.0.clear(),
-            _ => {}
-        }
-    }
-
-    /// Keeps those that `other` does not know either.
-    pub fn keep_common(&mut self, other: &UnknownTopics) {
-        self.0.retain(|id, _| other.0.contains_key(id));
-    }
-
-    /// The first of their partitions, by its path.
-    pub fn first_partition(&self) -> Option<&Path> {
-        self.0.values().min().map(PathBuf::as_path)
-    }
-}
-
 /// The names of the directories that Kafka takes for partitions of topics, sorted.
 ///
 /// # Errors
@@ -99,16 +54,18 @@ pub async fn partition_names(disk: &dyn Disk, log_dir: &Path) -> Result<Vec<Stri
     Ok(found)
 }
 
-/// The partitions that have a topic id and were not set aside, each with that id. What cannot be read proves nothing, and is left out.
-async fn partitions_in_use(disk: &dyn Disk, log_dirs: &[PathBuf]) -> Vec<(Uuid, PathBuf)> {
+/// The partitions that have a topic id and were not set aside, each with that id and its number. What cannot be read proves nothing,
+/// and is left out.
+pub(super) async fn partitions_in_use(disk: &dyn Disk, log_dirs: &[PathBuf]) -> Vec<(Uuid, i32, PathBuf)> {
     let mut found = Vec::new();
     for dir in log_dirs {
         for name in partition_names(disk, dir).await.unwrap_or_default() {
             let path = dir.join(&name);
-            if PartitionDir::parse(&name).is_some_and(|name| name.state == PartitionDirState::Live)
+            if let Some(PartitionDir { partition, state: PartitionDirState::Live, .. }) =
+                PartitionDir::parse(&name)
                 && let Ok(TopicId::Known(id)) = TopicId::read(disk, &path).await
             {
-                found.push((id, path));
+                found.push((id, partition, path));
             }
         }
     }

@@ -41,8 +41,8 @@ impl Member {
     /// # Errors
     /// This node is no [voter](Member::is_voter), or leads; or its log could not store the election. `Retry` if it campaigns already, if it
     /// is a [new voter](Member::is_new_voter) that must catch up first, or if a voter is missing in the first election. Report that, and follow.
-    /// [`QuorumError::LostLog`] if it is the only voter, and its log lacks the topic of a partition in its log directories. That can also be
-    /// a deleted topic, if the log no longer has the deletion. This check reads the log, so it can also fail as a replay does.
+    /// [`QuorumError::LostLog`] if it is the only voter, and its log does not assign it a partition that is in its log directories. That
+    /// can also be a partition that was deleted or moved long ago. This check reads the log, so it can also fail as a replay does.
     ///
     /// # Cancel safety
     /// The node may be in the next epoch, but does not lead it.
@@ -68,7 +68,7 @@ impl Member {
             Candidacy::new(self, before, true).ok_or(QuorumError::NotAVoter { node: self.id() })?;
         pre_votes.check()?;
         if pre_votes.is_alone() {
-            self.check_has_topics_of_partitions().await?;
+            self.check_log_has_partitions().await?;
         }
         if pre_votes.run(&mut ask).await?.is_none() {
             return Ok(None);

@@ -164,7 +164,7 @@ pub enum QuorumError {
     #[non_exhaustive]
     IsBroker { node: NodeId },
     #[error(
-        "this node is the only voter, and its metadata log lacks the topic of the partition {}; the log may have lost records, so stop the node and run `kraftlog verify` on its directory. Only if that topic was deleted, or a restore has left it out, move its partitions out of the log directories",
+        "this node is the only voter, and its metadata log does not assign it the partition {}; the log may have lost records, so stop the node and run `kraftlog verify` on its directory. Only if that partition was deleted, was moved to other brokers, or was left out by a restore, move its directory out of the log directories",
         partition.display()
     )]
     #[non_exhaustive]

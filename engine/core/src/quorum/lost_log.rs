@@ -1,50 +1,52 @@
-//! An only voter whose log lacks the topic of a partition in its log directories.
+//! An only voter whose log does not assign it a partition that is in its log directories.
 //!
-//! A broker creates a partition only for a committed record, so this node has lost its log, or has an older copy of it. If it led, the
-//! brokers would rename the partitions of that topic to `*-stray`. It may still follow a leader.
+//! This node has lost its log, or has an older copy of it. If it led, its broker would rename that partition to `*-stray`. It may still
+//! follow a leader.
 //!
-//! The partitions of a deleted topic stay while no broker runs. They are accepted until the log start has passed the deletion. After
-//! that, they look like those of a lost topic, and are refused. So are the partitions of a topic that a restore has left out.
+//! A partition that was deleted, or moved to other brokers, stays while no broker runs. It is accepted while the log has the deletion,
+//! or a record that names this replica. After that, it looks like a lost one, and is refused. So is a partition that a restore has
+//! left out.
 
 use super::error::QuorumError;
 use super::member::Member;
 use crate::bootstrap::HistoryError;
 use crate::error::EngineError;
 use crate::log::replay::Replayed;
-use crate::node::partitions::UnknownTopics;
+use crate::node::unknown_partitions::UnknownPartitions;
 use crate::sync::on_lane::on_lane;
 use crate::values::ids::Offset;
 use kraftlog_codecs::metadata::MetadataRecord;
 
 impl Member {
     /// To be called before a node elects itself alone. It reads no record if the directories have no partition.
-    pub(super) async fn check_has_topics_of_partitions(&self) -> Result<(), EngineError> {
-        let log_dirs = self.config().all_dirs();
+    pub(super) async fn check_log_has_partitions(&self) -> Result<(), EngineError> {
+        let (log_dirs, node) = (self.config().all_dirs(), self.id());
         let found = on_lane(&**self.log().rt(), self.config().metadata_dir(), move |disk| {
-            Box::pin(async move { UnknownTopics::in_dirs(&*disk, &log_dirs).await })
+            Box::pin(async move { UnknownPartitions::in_dirs(&*disk, &log_dirs, Some(node)).await })
         });
-        let mut topics = found.await?.unwrap_or_default();
+        let mut unknown = found.await?.unwrap_or_default();
 
-        self.remove_topics_in_log(&mut topics, None).await?;
-        // A deletion may be older than the newest snapshot.
-        self.remove_topics_in_log(&mut topics, Some(self.log().start_offset())).await?;
+        self.explain_by_log(&mut unknown, None).await?;
+        // A deletion or a move may be older than the newest snapshot.
+        self.explain_by_log(&mut unknown, Some(self.log().start_offset())).await?;
 
-        match topics.first_partition() {
-            Some(partition) => Err(QuorumError::LostLog { partition: partition.to_owned() }.into()),
+        match unknown.first() {
+            Some((_, partition)) => Err(QuorumError::LostLog { partition: partition.to_owned() }.into()),
             None => Ok(()),
         }
     }
 
-    /// Reads from this offset, or from the newest snapshot, until no topic is unknown.
-    async fn remove_topics_in_log(
+    /// Reads from this offset, or from the newest snapshot, until no partition is unknown.
+    async fn explain_by_log(
         &self,
-        topics: &mut UnknownTopics,
+        unknown: &mut UnknownPartitions,
         from: Option<Offset>,
     ) -> Result<(), EngineError> {
         // After a restart, the node does not know yet which records are committed.
         let mut replay = self.log().replay(from).with_uncommitted();
+        unknown.abort_transaction();
 
-        while topics.count() > 0 {
+        while !unknown.are_all_explained() {
             let batch = match replay.next().await? {
                 Replayed::Batch(batch) => batch,
                 Replayed::CaughtUp(_) => break,
@@ -54,7 +56,7 @@ impl Member {
             for record in batch.records()? {
                 let record = record?;
                 let invalid = |cause| HistoryError::BadRecord { at: Offset(record.offset), cause };
-                topics.remove_named_by(&MetadataRecord::decode(record.payload()).map_err(invalid)?.record);
+                unknown.add(&MetadataRecord::decode(record.payload()).map_err(invalid)?.record);
             }
         }
         Ok(())

@@ -1,7 +1,8 @@
 //! An only voter with the partition of a topic beside its log.
 
 use super::nodes::{CLUSTER, compact, refusal, topic};
-use kraftlog::codecs::metadata::RemoveTopicRecord;
+use kraftlog::codecs::metadata::{ArrayBuf, MetadataRecord, PartitionRecord, RemoveTopicRecord};
+use kraftlog::codecs::uuid::Uuid;
 use kraftlog::io::rt::block_on;
 use kraftlog::prelude::*;
 use kraftlog::quorum::QuorumError;
@@ -49,6 +50,21 @@ fn add_partition(dir: &Path, name: &str) {
     .unwrap();
 }
 
+/// Creates a topic with one partition on node 1.
+async fn create(leadership: &Leadership, name: &str) -> Result<Offset, EngineError> {
+    let (brokers, directories) =
+        (ArrayBuf::of([1]).unwrap(), ArrayBuf::of([Uuid::from_halves(9, 9)]).unwrap());
+    let partition = PartitionRecord {
+        topic_id: topic(name).topic_id,
+        partition_id: 0,
+        replicas: brokers.array(),
+        isr: brokers.array(),
+        directories: directories.array(),
+        ..Default::default()
+    };
+    leadership.append([MetadataRecord::from(topic(name)), partition.into()])?.committed().await
+}
+
 /// The log has the topics `in-snapshot` and `in-log`. It has the deletion of `deleted`, but not its creation. Each has a partition.
 async fn stopped_node(dir: &Path) -> Result<NodeConfig, EngineError> {
     let config = NodeConfig::builder(NodeId(1), dir).voter(NodeId(1), "host", 9093).build()?;
@@ -57,7 +73,8 @@ async fn stopped_node(dir: &Path) -> Result<NodeConfig, EngineError> {
     let leadership = member.lead_alone().await?;
     leadership.activate().await?;
 
-    leadership.append([topic("in-snapshot"), topic("deleted")])?.committed().await?;
+    create(&leadership, "in-snapshot").await?;
+    create(&leadership, "deleted").await?;
     compact(&member).await;
 
     let removal = RemoveTopicRecord { topic_id: topic("deleted").topic_id, ..Default::default() };
@@ -65,7 +82,7 @@ async fn stopped_node(dir: &Path) -> Result<NodeConfig, EngineError> {
     member.loader().wait_for(end).await?;
     member.loader().write_snapshot().await?;
 
-    leadership.append([topic("in-log")])?.committed().await?;
+    create(&leadership, "in-log").await?;
     member.close().await?;
 
     for name in ["in-snapshot", "deleted", "in-log"] {

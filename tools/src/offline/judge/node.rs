@@ -1,6 +1,6 @@
 //! The order of the checks of one node.
 
-use super::partitions::check_topics;
+use super::partitions::check_partitions;
 use super::records::Records;
 use super::segments::Log;
 use super::snapshots::Snapshots;
@@ -15,7 +15,7 @@ use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::names::Name;
 use kraftlog_codecs::quorum::QuorumState;
 use kraftlog_core::inspect::LogFiles;
-use kraftlog_core::internal::{Inspected, UnknownTopics, check_static_voters};
+use kraftlog_core::internal::{Inspected, UnknownPartitions, check_static_voters};
 use kraftlog_core::node::NodeConfig;
 use kraftlog_core::{ErrorKind, LogConfig, Offset, OpenError, SnapshotId, VoterSet};
 use kraftlog_io::disk::BoxFuture;
@@ -173,7 +173,7 @@ async fn check_log(
     }
     report.add_all(log.records.unfinished_migration());
     report.add_all(log.records.no_metadata_version());
-    check_topics(&log.records.unknown_topics, report);
+    check_partitions(&log.records.unknown_partitions, report);
     #[cfg(feature = "image")]
     if job.options.deep {
         super::deep::check(job, &log, replacement, report).await?;
@@ -206,20 +206,20 @@ async fn read_files(
 ) -> Result<(Log, Snapshots), IoError> {
     // Beside a running node, partitions come and go.
     let dirs = if job.options.live || job.place.is_log_only { &[][..] } else { &job.place.dirs };
-    let topics = UnknownTopics::in_dirs(job.disk, dirs).await;
-    let of_snapshots = Records::new(report, topics.clone());
+    let partitions = UnknownPartitions::in_dirs(job.disk, dirs, report.node_id).await;
+    let of_snapshots = Records::new(report, partitions.clone());
     let read_snapshots = || snapshots::read_all(job, found, of_snapshots.clone());
     let both = job.options.two_threads.then(|| {
         thread::scope(|scope| {
             // Without threads, the caller reads one after the other.
             let snapshots = spawn(scope, read_snapshots)?;
-            let log = spawn(scope, || segments::read(job, found, topics.clone(), report))?;
+            let log = spawn(scope, || segments::read(job, found, partitions.clone(), report))?;
             Some((join(log), join(snapshots)))
         })
     });
     Ok(match both.flatten() {
         Some((log, snapshots)) => (log?, snapshots?),
-        None => (segments::read(job, found, topics.clone(), report).await?, read_snapshots().await?),
+        None => (segments::read(job, found, partitions.clone(), report).await?, read_snapshots().await?),
     })
 }
 

@@ -12,7 +12,7 @@ use kraftlog_codecs::features::{METADATA_VERSION, replaces_metadata_version};
 use kraftlog_codecs::metadata::{Framed, MetadataRecord, PartitionRecord};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::control::{ControlError, KRAFT_VERSION_MAX};
-use kraftlog_core::internal::{UnknownTopics, check_kraft_version, refuse_migration};
+use kraftlog_core::internal::{UnknownPartitions, check_kraft_version, refuse_migration};
 use kraftlog_core::{NodeId, Offset, OpenError, VoterSet};
 use std::path::{Path, PathBuf};
 
@@ -56,7 +56,7 @@ pub(super) struct Records {
     /// The first registration of a broker in the version of a Kafka before 3.3.
     old_registration: Option<Located<()>>,
     in_transaction: bool,
-    pub(super) unknown_topics: UnknownTopics,
+    pub(super) unknown_partitions: UnknownPartitions,
     /// The first batch with a record that cannot be decoded.
     pub(super) undecodable: Option<Located<DecodeError>>,
     /// Why recovery refuses the first control record of a newer release.
@@ -64,11 +64,11 @@ pub(super) struct Records {
 }
 
 impl Records {
-    pub(super) fn new(report: &NodeReport, unknown_topics: UnknownTopics) -> Records {
+    pub(super) fn new(report: &NodeReport, unknown_partitions: UnknownPartitions) -> Records {
         Records {
             cluster_id: report.cluster_id.clone(),
             node_id: report.node_id,
-            unknown_topics,
+            unknown_partitions,
             ..Records::default()
         }
     }
@@ -97,7 +97,7 @@ impl Records {
     /// Adds what the snapshots have shown to what the log has.
     pub(super) fn add_snapshots(&mut self, other: Records) {
         self.kraft_version = self.kraft_version.max(other.kraft_version);
-        self.unknown_topics.keep_common(&other.unknown_topics);
+        self.unknown_partitions.merge(&other.unknown_partitions);
         self.is_bootstrapped |= other.is_bootstrapped;
         self.has_metadata_version |= other.has_metadata_version;
         self.old_registration = self.old_registration.take().or(other.old_registration);
@@ -189,7 +189,8 @@ impl Records {
         for record in batch.records()? {
             let record = record?;
             // Most records are such partitions, and no other check needs their fields.
-            if PartitionRecord::decode_in_sync(record.payload()).is_some() {
+            if let Some(partition) = PartitionRecord::decode_in_sync(record.payload()) {
+                self.unknown_partitions.add_partition(&partition);
                 continue;
             }
             match &MetadataRecord::decode(record.payload()) {
@@ -206,7 +207,7 @@ impl Records {
     #[inline]
     fn check_record(&mut self, source: Source<'_>, offset: i64, framed: &Framed<'_>) {
         let record = &framed.record;
-        self.unknown_topics.remove_named_by(record);
+        self.unknown_partitions.add(record);
         if let Some(unknown) = Unknown::of_record(record) {
             self.add_unknown(source, offset, &unknown);
         }

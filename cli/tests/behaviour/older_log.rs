@@ -1,0 +1,203 @@
+//! An only voter has an older copy of its log beside newer partitions. A broker would set these aside, so `verify` and the node both refuse.
+
+use super::members::{Quorum, lead, stop};
+use super::repair::printed_command;
+use super::verify::{names, unchanged_json};
+use kraftlog_codecs::metadata::*;
+use kraftlog_codecs::uuid::Uuid;
+use kraftlog_core::quorum::QuorumError;
+use kraftlog_io::rt::block_on;
+
+/// Each partition of node 1, and how many records of the history a log needs for it.
+const PARTITIONS: [(&str, usize); 5] = [("a-0", 2), ("a-1", 3), ("a-2", 5), ("b-0", 9), ("b-1", 13)];
+
+fn history() -> Vec<Vec<u8>> {
+    let (here, elsewhere) = (ArrayBuf::of([1]).unwrap(), ArrayBuf::of([2]).unwrap());
+    let (here, elsewhere) = (here.array(), elsewhere.array());
+    let directories = ArrayBuf::of([Uuid::from_halves(9, 9)]).unwrap();
+    let directories = directories.array();
+
+    let topic = |name| encode(0, TopicRecord { name, topic_id: topic_id(name), ..Default::default() });
+    let partition = |name, partition_id, replicas| {
+        let topic_id = topic_id(name);
+        encode(
+            1,
+            PartitionRecord {
+                topic_id,
+                partition_id,
+                replicas,
+                isr: replicas,
+                directories,
+                ..Default::default()
+            },
+        )
+    };
+    let move_to = |name, partition_id, replicas| {
+        let (topic_id, replicas, directories) = (topic_id(name), Some(replicas), Some(directories));
+        encode(
+            1,
+            PartitionChangeRecord {
+                topic_id,
+                partition_id,
+                replicas,
+                isr: replicas,
+                directories,
+                ..Default::default()
+            },
+        )
+    };
+
+    vec![
+        topic("a"),
+        partition("a", 0, here),
+        partition("a", 1, here),
+        partition("a", 2, elsewhere),
+        move_to("a", 2, here),
+        encode(0, BeginTransactionRecord::default()),
+        topic("b"),
+        partition("b", 0, here),
+        encode(0, EndTransactionRecord::default()),
+        encode(0, BeginTransactionRecord::default()),
+        partition("b", 1, here),
+        encode(0, AbortTransactionRecord::default()),
+        partition("b", 1, here),
+        move_to("a", 0, elsewhere),
+    ]
+}
+
+fn encode<'a>(version: i16, record: impl Into<MetadataRecord<'a>>) -> Vec<u8> {
+    let mut value = Vec::new();
+    record.into().encode(version, &mut value).unwrap();
+    value
+}
+
+/// For the name of a topic, or of one of its partitions.
+fn topic_id(name: &str) -> Uuid {
+    Uuid::from_halves(7, name.as_bytes()[0].into())
+}
+
+/// `copyN` is the directory of the node after N records of the history.
+fn node_with_copies() -> Quorum {
+    let quorum = Quorum::with_a_topic(1);
+    let member = quorum.start(1);
+    let leadership = lead(&member, &[]);
+
+    for (count, record) in (1..).zip(history()) {
+        block_on(member.unchecked_log().append_records(leadership.epoch(), [record]).unwrap().durable())
+            .unwrap();
+        quorum.place.shell(&format!("cp -r d1 copy{count}")).expect(0, "");
+    }
+    stop(member);
+    quorum
+}
+
+fn go_back_to(quorum: &Quorum, count: usize) {
+    quorum.place.shell(&format!("rm -r d1 && cp -r copy{count} d1")).expect(0, "");
+}
+
+fn add_partition(quorum: &Quorum, name: &str) {
+    quorum
+        .place
+        .write(&format!("d1/{name}/partition.metadata"), format!("version: 0\ntopic_id: {}", topic_id(name)));
+}
+
+/// The partition because of which the node refuses to lead.
+fn refused_partition(quorum: &Quorum) -> Option<String> {
+    let member = quorum.start(1);
+    let error = block_on(member.lead_alone()).err();
+    stop(member);
+
+    error.map(|error| match error.downcast_ref() {
+        Some(QuorumError::LostLog { partition, .. }) => partition.file_name().unwrap().display().to_string(),
+        _ => panic!("{error}"),
+    })
+}
+
+/// Writes a snapshot at the end of the log, and returns that offset.
+fn write_snapshot(quorum: &Quorum) -> i64 {
+    let member = quorum.start(1);
+    let _leadership = lead(&member, &[]);
+
+    block_on(member.loader().wait_for(member.ends().end)).unwrap();
+    let id = block_on(member.loader().write_snapshot()).unwrap().id;
+    stop(member);
+    id.end_offset.0
+}
+
+fn replace_log_by_snapshot(quorum: &Quorum) {
+    let end = write_snapshot(quorum);
+    let commands =
+        format!("cd d1/__cluster_metadata-0 && rm *.log *index kraftlog.state && : >{end:020}.log");
+    quorum.place.shell(&commands).expect(0, "");
+
+    // The start removes the older snapshots, and corrects the other files.
+    stop(quorum.start(1));
+}
+
+#[test]
+fn each_log_that_ends_before_the_assignment_of_a_partition_is_refused_and_no_other_one() {
+    let quorum = node_with_copies();
+
+    for count in 1..=history().len() {
+        for (name, needed) in PARTITIONS {
+            go_back_to(&quorum, count);
+            add_partition(&quorum, name);
+
+            let is_lost = count < needed;
+            let ran = quorum.place.run(&["verify", "-c", "c1"]);
+            let found = (ran.code, ran.out.contains("LostRecords"), ran.out.contains(&format!("d1/{name}")));
+            assert_eq!(found, (i32::from(is_lost), is_lost, is_lost), "{name}, {count}: {}", ran.out);
+            assert_eq!(refused_partition(&quorum).as_deref(), is_lost.then_some(name), "{name}, {count}");
+        }
+    }
+}
+
+#[test]
+fn the_advice_leads_from_the_refusal_to_a_restore_and_the_node_then_leads() {
+    for (name, needed) in PARTITIONS {
+        let quorum = node_with_copies();
+        go_back_to(&quorum, needed - 1);
+        add_partition(&quorum, name);
+        assert_eq!(refused_partition(&quorum).as_deref(), Some(name));
+
+        quorum.place.run(&["verify", "d1"]).expect(1, "`kraftlog repair` prints");
+        let advice = quorum.place.run(&["repair", "-c", "c1"]).out;
+        let restore = printed_command(&advice, "--from /PATH/OF/COPY").replace("/PATH/OF/COPY", "copy13");
+        quorum.follow_restore(&quorum.place.shell(&restore).expect(0, "").out);
+
+        assert_eq!(refused_partition(&quorum), None, "{name}");
+        quorum.place.run(&["verify", "-c", "c1", "--deep"]).expect(0, "");
+    }
+}
+
+#[test]
+fn a_snapshot_explains_partitions_as_the_log_does() {
+    let quorum = node_with_copies();
+    go_back_to(&quorum, 2);
+    replace_log_by_snapshot(&quorum);
+    add_partition(&quorum, "a-0");
+    quorum.place.run(&["verify", "-c", "c1"]).expect(0, "");
+    assert_eq!(refused_partition(&quorum), None);
+
+    add_partition(&quorum, "a-1");
+    add_partition(&quorum, "a-2");
+    quorum.place.run(&["verify", "-c", "c1"]).expect(1, "a log without 2 such partition(s)");
+    assert_eq!(refused_partition(&quorum).as_deref(), Some("a-1"));
+}
+
+/// The files of a replica that was moved away look like those of one whose move to this node is lost.
+#[test]
+fn a_replica_that_no_record_names_is_a_note_if_the_log_lacks_its_beginning() {
+    let quorum = node_with_copies();
+    add_partition(&quorum, "a-0");
+    write_snapshot(&quorum);
+    assert_eq!(refused_partition(&quorum), None);
+
+    replace_log_by_snapshot(&quorum);
+    let (code, report) = unchanged_json(&quorum.place, &["verify", "-c", "c1"]);
+    assert!(code == 0 && names(&report, "notes").contains(&"LostRecords"), "{report:#}");
+    assert_eq!(refused_partition(&quorum).as_deref(), Some("a-0"));
+
+    quorum.place.shell("mv d1/a-0 .").expect(0, "");
+    assert_eq!(refused_partition(&quorum), None);
+}
