@@ -22,6 +22,8 @@ pub(crate) enum Place {
 pub(crate) enum Offer {
     /// The executor has dropped the task.
     Nothing,
+    /// The runtime of the task did not run when this poll began.
+    RestingTask,
     Task,
     TaskWithRing,
 }
@@ -91,7 +93,14 @@ pub fn move_to_helper() -> impl Future<Output = ()> {
 
 #[inline]
 fn move_to_task_if(is_enough: impl Fn(Offer) -> bool) -> impl Future<Output = ()> {
+    let mut may_ask_again = is_enough(Offer::TaskWithRing);
+
     poll_fn(move |context| match POLLED.get() {
+        // A busy lane can stay in one poll of its helper, and would never see that the runtime runs again.
+        Some(polled) if polled.offer == Offer::RestingTask && std::mem::take(&mut may_ask_again) => {
+            context.waker().wake_by_ref();
+            Poll::Pending
+        }
         Some(polled) if is_enough(polled.offer) != (polled.place == Place::Task) => {
             POLLED.set(Some(Polled { wants_to_move: true, ..polled }));
             // In a set of futures, only those that were woken are polled again. The task itself must not be woken: it would go to
@@ -145,5 +154,31 @@ impl ExecutorThread {
 impl Drop for ExecutorThread {
     fn drop(&mut self) {
         EXECUTORS.set(EXECUTORS.get() - 1);
+    }
+}
+
+#[cfg(all(test, not(loom)))]
+mod tests {
+    use super::*;
+    use std::pin::pin;
+    use std::task::Waker;
+
+    #[test]
+    fn a_lane_that_never_waits_returns_to_a_task_whose_runtime_runs_again() {
+        let steps = Cell::new(0);
+        let mut lane = pin!(async {
+            for _ in 0..10 {
+                move_to_helper().await;
+                steps.set(steps.get() + 1);
+                move_to_task().await;
+            }
+        });
+        let mut poll =
+            |offer| poll_at(Place::Helper, offer, lane.as_mut(), &mut Context::from_waker(Waker::noop()));
+
+        for step in 1..=3 {
+            assert_eq!((poll(Offer::RestingTask), steps.get()), ((Poll::Pending, false), step));
+        }
+        assert_eq!(poll(Offer::Task), (Poll::Pending, true));
     }
 }

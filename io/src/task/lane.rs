@@ -65,7 +65,7 @@ impl Helper {
     /// False if the lane has ended.
     async fn run_until_move(&self, lane: &mut Lane) -> bool {
         poll_fn(|context| {
-            let offer = if self.seat.is_served() { self.offer } else { Offer::Nothing };
+            let offer = self.seat.current_offer(self.offer);
             match poll_at(Place::Helper, offer, lane.as_mut(), context) {
                 (Poll::Ready(()), _) => Poll::Ready(false),
                 (Poll::Pending, true) => Poll::Ready(true),

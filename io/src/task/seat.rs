@@ -5,6 +5,7 @@
 
 use crate::disk::BoxFuture;
 use crate::executor::wake_guarded;
+use crate::place::Offer;
 use crate::sync::Mutex;
 use crate::timer::{SECOND, STUCK_AFTER_SECONDS};
 use crate::uring::Ring;
@@ -45,10 +46,16 @@ impl Seat {
         Arc::new(Seat(Mutex::new(State::default())))
     }
 
-    /// False if the task is gone, or if its runtime does not run.
-    pub(super) fn is_served(&self) -> bool {
+    /// `running` is the offer of the task while its runtime runs.
+    pub(super) fn current_offer(&self, running: Offer) -> Offer {
         let state = self.0.lock();
-        !state.is_closed && state.looks_since_poll < LOOKS_UNTIL_TAKEOVER
+        if state.is_closed {
+            Offer::Nothing
+        } else if state.looks_since_poll >= LOOKS_UNTIL_TAKEOVER {
+            Offer::RestingTask
+        } else {
+            running
+        }
     }
 
     /// For the helper. Gives the lane back if the task is gone.
@@ -141,10 +148,12 @@ mod tests {
                 panic!("no lane")
             };
             seat.put_back(visit);
-            assert!(seat.take_if_not_polled().is_none() && seat.is_served());
+            assert!(seat.take_if_not_polled().is_none());
+            assert_eq!(seat.current_offer(Offer::Task), Offer::Task);
         }
 
         assert!(seat.take_if_not_polled().is_none());
-        assert!(seat.take_if_not_polled().is_some() && !seat.is_served());
+        assert!(seat.take_if_not_polled().is_some());
+        assert_eq!(seat.current_offer(Offer::Task), Offer::RestingTask);
     }
 }
