@@ -1,4 +1,4 @@
-//! An only voter has an older copy of its log beside newer partitions. A broker would set these aside, so `verify` and the node both refuse.
+//! An only voter has an older copy of its log beside newer partitions. A broker would set these aside.
 
 use super::members::{Quorum, lead, stop};
 use super::repair::printed_command;
@@ -10,6 +10,9 @@ use kraftlog_io::rt::block_on;
 
 /// Each partition of node 1, and how many records of the history a log needs for it.
 const PARTITIONS: [(&str, usize); 5] = [("a-0", 2), ("a-1", 3), ("a-2", 5), ("b-0", 9), ("b-1", 13)];
+
+/// After this many records, `a-0` is on another broker. The next record moves it back.
+const MOVED_AWAY: usize = 14;
 
 fn history() -> Vec<Vec<u8>> {
     let (here, elsewhere) = (ArrayBuf::of([1]).unwrap(), ArrayBuf::of([2]).unwrap());
@@ -62,6 +65,7 @@ fn history() -> Vec<Vec<u8>> {
         encode(0, AbortTransactionRecord::default()),
         partition("b", 1, here),
         move_to("a", 0, elsewhere),
+        move_to("a", 0, here),
     ]
 }
 
@@ -144,10 +148,11 @@ fn each_log_that_ends_before_the_assignment_of_a_partition_is_refused_and_no_oth
             add_partition(&quorum, name);
 
             let is_lost = count < needed;
+            let is_refused = is_lost || (name, count) == ("a-0", MOVED_AWAY);
             let ran = quorum.place.run(&["verify", "-c", "c1"]);
             let found = (ran.code, ran.out.contains("LostRecords"), ran.out.contains(&format!("d1/{name}")));
-            assert_eq!(found, (i32::from(is_lost), is_lost, is_lost), "{name}, {count}: {}", ran.out);
-            assert_eq!(refused_partition(&quorum).as_deref(), is_lost.then_some(name), "{name}, {count}");
+            assert_eq!(found, (i32::from(is_lost), is_refused, is_refused), "{name}, {count}: {}", ran.out);
+            assert_eq!(refused_partition(&quorum).as_deref(), is_refused.then_some(name), "{name}, {count}");
         }
     }
 }
@@ -181,23 +186,66 @@ fn a_snapshot_explains_partitions_as_the_log_does() {
 
     add_partition(&quorum, "a-1");
     add_partition(&quorum, "a-2");
-    quorum.place.run(&["verify", "-c", "c1"]).expect(1, "a log without 2 such partition(s)");
+    quorum.place.run(&["verify", "-c", "c1"]).expect(1, "does not assign to this node: a-1, a-2");
     assert_eq!(refused_partition(&quorum).as_deref(), Some("a-1"));
+}
+
+#[test]
+fn a_missing_topic_does_not_hide_the_other_partitions_from_verify_or_from_a_plan() {
+    let quorum = node_with_copies();
+    go_back_to(&quorum, 4);
+    for name in ["a-0", "a-2", "a-3", "b-0", "b-1"] {
+        add_partition(&quorum, name);
+    }
+
+    let found =
+        "a log without 1 such topic(s), which also does not assign to this node: a-3, a-2 (on other brokers)";
+    quorum.place.run(&["verify", "-c", "c1"]).expect(1, found);
+
+    quorum.place.shell("rm -r d1/__cluster_metadata-0").expect(0, "");
+    let (_, plan) = unchanged_json(&quorum.place, &["restore", "-c", "c1", "--older-copy", "copy4"]);
+    assert!(plan.to_string().contains(found), "{plan:#}");
 }
 
 /// The files of a replica that was moved away look like those of one whose move to this node is lost.
 #[test]
-fn a_replica_that_no_record_names_is_a_note_if_the_log_lacks_its_beginning() {
+fn a_replica_that_may_have_moved_away_is_a_note_and_the_node_leads_without_it() {
     let quorum = node_with_copies();
-    add_partition(&quorum, "a-0");
-    write_snapshot(&quorum);
-    assert_eq!(refused_partition(&quorum), None);
 
+    for has_only_snapshot in [false, true] {
+        go_back_to(&quorum, MOVED_AWAY);
+        if has_only_snapshot {
+            replace_log_by_snapshot(&quorum);
+        }
+        add_partition(&quorum, "a-0");
+
+        let (code, report) = unchanged_json(&quorum.place, &["verify", "-c", "c1"]);
+        assert!(code == 0 && names(&report, "notes").contains(&"LostRecords"), "{report:#}");
+        quorum
+            .place
+            .run(&["repair", "-c", "c1"])
+            .expect(0, "if these partitions were moved to other brokers");
+        assert_eq!(refused_partition(&quorum).as_deref(), Some("a-0"));
+
+        quorum.place.shell(&format!("mv d1/a-0 outside-{has_only_snapshot}")).expect(0, "");
+        assert_eq!(refused_partition(&quorum), None);
+    }
+}
+
+#[test]
+fn a_move_back_after_the_newest_snapshot_explains_the_partition() {
+    let quorum = node_with_copies();
+    go_back_to(&quorum, MOVED_AWAY);
     replace_log_by_snapshot(&quorum);
-    let (code, report) = unchanged_json(&quorum.place, &["verify", "-c", "c1"]);
-    assert!(code == 0 && names(&report, "notes").contains(&"LostRecords"), "{report:#}");
-    assert_eq!(refused_partition(&quorum).as_deref(), Some("a-0"));
 
-    quorum.place.shell("mv d1/a-0 .").expect(0, "");
+    let member = quorum.start(1);
+    let leadership = lead(&member, &[]);
+    let ticket = member.unchecked_log().append_records(leadership.epoch(), history().pop()).unwrap();
+    block_on(ticket.durable()).unwrap();
+    stop(member);
+
+    add_partition(&quorum, "a-0");
+    let ran = quorum.place.run(&["verify", "-c", "c1"]).expect(0, "");
+    assert!(!ran.out.contains("LostRecords"), "{}", ran.out);
     assert_eq!(refused_partition(&quorum), None);
 }

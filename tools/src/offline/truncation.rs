@@ -10,7 +10,7 @@ use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_core::Offset;
-use kraftlog_core::internal::{Lack, UnknownPartitions};
+use kraftlog_core::internal::UnknownPartitions;
 use kraftlog_io::{Disk, IoError};
 
 /// The offsets at which an only voter has elected itself, while no other node is known to have led just before. If another log has
@@ -64,7 +64,7 @@ pub(super) async fn of_topic_in_use(
     at: Offset,
 ) -> Result<bool, IoError> {
     let mut unknown = UnknownPartitions::in_dirs(disk, &[older.path.clone(), newer.path.clone()], None).await;
-    let all = unknown.count(Lack::Topic);
+    let all = unknown.missing_topics();
     if all == 0 {
         return Ok(false);
     }
@@ -72,11 +72,11 @@ pub(super) async fn of_topic_in_use(
     let chain = Chain::newest(disk, older).await?;
     let read = chain.records(disk, |place, record| {
         if matches!(record, MetadataRecord::Topic(_)) && place.is_some_and(|(offset, _)| offset >= at) {
-            unknown.add(&record);
+            unknown.apply(&record);
         }
     });
     read.await?;
-    Ok(unknown.count(Lack::Topic) < all)
+    Ok(unknown.missing_topics() < all)
 }
 
 /// The leader of a leader change.

@@ -17,7 +17,7 @@ use crate::offline::truncation::SelfElections;
 use crate::offline::{Comparison, EpochStart, Finding, History, NodeReport, Relation, relation};
 use kraftlog_codecs::epochs::EpochEntry;
 use kraftlog_core::Offset;
-use kraftlog_core::internal::{Lack, UnknownPartitions};
+use kraftlog_core::internal::UnknownPartitions;
 use kraftlog_io::Disk;
 use std::cmp::Reverse;
 
@@ -245,19 +245,17 @@ pub(super) async fn unknown_partitions(
 ) -> Result<Option<Finding>, RestoreError> {
     let mut unknown =
         UnknownPartitions::in_dirs(disk, &request.config.all_dirs(), Some(request.config.node_id())).await;
-    let all = unknown.count(Lack::Topic);
+    let all = unknown.missing_topics();
     if all > 0 {
-        chosen.chain.records(disk, |_, record| unknown.add(&record)).await?;
+        chosen.chain.records(disk, |_, record| unknown.apply(&record)).await?;
     }
 
     match lost_partitions(&unknown, &chosen.report) {
-        Some(finding) if unknown.count(Lack::Topic) == all && !may_begin_again => {
-            Err(RestoreError::Unsound {
-                dir: chosen.path.clone(),
-                finding: Box::new(finding),
-                lacks_records: true,
-            })
-        }
+        Some(finding) if unknown.missing_topics() == all && !may_begin_again => Err(RestoreError::Unsound {
+            dir: chosen.path.clone(),
+            finding: Box::new(finding),
+            lacks_records: true,
+        }),
         finding => Ok(finding.filter(|finding| !chosen.report.findings.contains(finding))),
     }
 }

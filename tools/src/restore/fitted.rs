@@ -9,7 +9,9 @@ use super::fit_input;
 use super::json_file::{self, VERSION};
 use super::later::Later;
 use super::quorum::QuorumKind;
-use super::repetition::{fitted_brokers, log_ends, named_end, newest_copy, options_hash, unusable_logs};
+use super::repetition::{
+    fitted_brokers, log_ends, named_end, newest_copy, options_hash, unusable_copy_hashes,
+};
 use super::request::RestoreRequest;
 use super::settings_script::{SETTINGS_SCRIPT, ScriptPaths};
 use super::snapshot_state;
@@ -89,7 +91,7 @@ impl Fitted {
             open_topics: fit.report().open_topics.clone(),
             new_directory_ids: fit_input::given_ids(&input, &fit),
             log_ends: Some(log_ends(request)),
-            unusable_logs: unusable_logs(disk, request).await,
+            unusable_copy_hashes: unusable_copy_hashes(disk, request).await,
             newest_copy: later.omitted.clone().or_else(|| newest_copy(request)),
         };
 

@@ -45,7 +45,7 @@ pub(super) async fn check_repetition(
     let has_options =
         [named_end(request), None].into_iter().any(|end| options_hash(request, end) == summary.options_hash);
     if summary.brokers == brokers && has_options && !may_differ && has_joined {
-        if !has_new_records(disk, request, &summary).await {
+        if !may_have_new_records(disk, request, &summary).await {
             return Ok(true);
         }
         // The other controllers may have this log. The refusal advises to name it.
@@ -60,12 +60,12 @@ pub(super) async fn check_repetition(
     }
 }
 
-/// True if a log has records of the cluster that the earlier restore did not see. Such records can raise a retention, also if they are
-/// not restored.
-async fn has_new_records(disk: &dyn Disk, request: &RestoreRequest, summary: &FitSummary) -> bool {
+/// True if a log may have records of the cluster that the earlier restore did not see. Such records can raise a retention, also if they
+/// are not restored.
+async fn may_have_new_records(disk: &dyn Disk, request: &RestoreRequest, summary: &FitSummary) -> bool {
     let Some(ends) = &summary.log_ends else { return false };
     // A damaged copy may have such records, and only a new plan warns of that.
-    if !unusable_logs(disk, request).await.is_subset(&summary.unusable_logs) {
+    if !unusable_copy_hashes(disk, request).await.is_subset(&summary.unusable_copy_hashes) {
         return true;
     }
 
@@ -86,7 +86,7 @@ pub(super) fn log_ends(request: &RestoreRequest) -> BTreeSet<LogEnd> {
 }
 
 /// A hash of how far each unusable copy reaches, because a newer one may take its name. The name counts if nothing else is known.
-pub(super) async fn unusable_logs(disk: &dyn Disk, request: &RestoreRequest) -> BTreeSet<u64> {
+pub(super) async fn unusable_copy_hashes(disk: &dyn Disk, request: &RestoreRequest) -> BTreeSet<u64> {
     let named = request.copies.iter().filter(|found| found.path != request.config.metadata_dir());
     let mut hashes = BTreeSet::new();
 

@@ -49,7 +49,7 @@ pub struct FitSummary {
     pub(super) log_ends: Option<BTreeSet<LogEnd>>,
     /// A hash for each copy that it could not use, without the node's own log.
     #[serde(default)]
-    pub(super) unusable_logs: BTreeSet<u64>,
+    pub(super) unusable_copy_hashes: BTreeSet<u64>,
     /// Of the copies of this restore, and of the earlier restores on this node.
     #[serde(default)]
     pub(super) newest_copy: Option<NewestCopy>,

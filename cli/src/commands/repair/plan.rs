@@ -142,6 +142,7 @@ fn print_plan(plan: &RepairPlan, args: &RepairArgs, out: &mut Output) -> Result<
 
     let mut warnings = plan.before.notes.clone();
     warnings.retain(|note| matches!(note.kind, Kind::LogMayBeShort | Kind::SnapshotAhead));
+    warnings.extend(plan.after.notes.iter().filter(|note| note.kind == Kind::LostRecords).cloned());
     print_notes(out, &warnings)?;
 
     if repaired.iter().any(|finding| finding.kind == Kind::LostRecords) {

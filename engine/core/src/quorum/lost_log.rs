@@ -1,11 +1,10 @@
-//! An only voter whose log does not assign it a partition that is in its log directories.
+//! An only voter that has a partition in its log directories, although its log does not assign that partition to it.
 //!
 //! This node has lost its log, or has an older copy of it. If it led, its broker would rename that partition to `*-stray`. It may still
 //! follow a leader.
 //!
-//! A partition that was deleted, or moved to other brokers, stays while no broker runs. It is accepted while the log has the deletion,
-//! or a record that names this replica. After that, it looks like a lost one, and is refused. So is a partition that a restore has
-//! left out.
+//! The partitions of a deleted topic stay while no broker runs. They are accepted until the log start has passed the deletion. After
+//! that, they look like lost ones, and are refused. So is a partition that was moved to other brokers, or that a restore has left out.
 
 use super::error::QuorumError;
 use super::member::Member;
@@ -26,17 +25,20 @@ impl Member {
         });
         let mut unknown = found.await?.unwrap_or_default();
 
-        self.explain_by_log(&mut unknown, None).await?;
-        // A deletion or a move may be older than the newest snapshot.
-        self.explain_by_log(&mut unknown, Some(self.log().start_offset())).await?;
+        // The newest snapshot and the log have each last assignment, but a deletion may be older than that snapshot.
+        for from in [None, Some(self.log().start_offset())] {
+            if unknown.missing_topics() > 0 {
+                self.explain_by_log(&mut unknown, from).await?;
+            }
+        }
 
-        match unknown.first() {
-            Some((_, partition)) => Err(QuorumError::LostLog { partition: partition.to_owned() }.into()),
+        match unknown.sorted().first() {
+            Some((_, partition)) => Err(QuorumError::LostLog { partition: partition.to_path_buf() }.into()),
             None => Ok(()),
         }
     }
 
-    /// Reads from this offset, or from the newest snapshot, until no partition is unknown.
+    /// Reads from this offset, or from the newest snapshot, to the end of the log.
     async fn explain_by_log(
         &self,
         unknown: &mut UnknownPartitions,
@@ -46,19 +48,18 @@ impl Member {
         let mut replay = self.log().replay(from).with_uncommitted();
         unknown.abort_transaction();
 
-        while !unknown.are_all_explained() {
+        loop {
             let batch = match replay.next().await? {
                 Replayed::Batch(batch) => batch,
-                Replayed::CaughtUp(_) => break,
+                Replayed::CaughtUp(_) => return Ok(()),
                 _ => continue,
             };
 
             for record in batch.records()? {
                 let record = record?;
                 let invalid = |cause| HistoryError::BadRecord { at: Offset(record.offset), cause };
-                unknown.add(&MetadataRecord::decode(record.payload()).map_err(invalid)?.record);
+                unknown.apply(&MetadataRecord::decode(record.payload()).map_err(invalid)?.record);
             }
         }
-        Ok(())
     }
 }

@@ -97,7 +97,7 @@ impl Records {
     /// Adds what the snapshots have shown to what the log has.
     pub(super) fn add_snapshots(&mut self, other: Records) {
         self.kraft_version = self.kraft_version.max(other.kraft_version);
-        self.unknown_partitions.merge(&other.unknown_partitions);
+        self.unknown_partitions.add_earlier(&other.unknown_partitions);
         self.is_bootstrapped |= other.is_bootstrapped;
         self.has_metadata_version |= other.has_metadata_version;
         self.old_registration = self.old_registration.take().or(other.old_registration);
@@ -190,7 +190,7 @@ impl Records {
             let record = record?;
             // Most records are such partitions, and no other check needs their fields.
             if let Some(partition) = PartitionRecord::decode_in_sync(record.payload()) {
-                self.unknown_partitions.add_partition(&partition);
+                self.unknown_partitions.apply_partition(&partition);
                 continue;
             }
             match &MetadataRecord::decode(record.payload()) {
@@ -207,7 +207,7 @@ impl Records {
     #[inline]
     fn check_record(&mut self, source: Source<'_>, offset: i64, framed: &Framed<'_>) {
         let record = &framed.record;
-        self.unknown_partitions.add(record);
+        self.unknown_partitions.apply(record);
         if let Some(unknown) = Unknown::of_record(record) {
             self.add_unknown(source, offset, &unknown);
         }
