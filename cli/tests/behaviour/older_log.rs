@@ -138,6 +138,15 @@ fn replace_log_by_snapshot(quorum: &Quorum) {
     stop(quorum.start(1));
 }
 
+/// Appends the last record of the history.
+fn move_back(quorum: &Quorum) {
+    let member = quorum.start(1);
+    let leadership = lead(&member, &[]);
+    let ticket = member.unchecked_log().append_records(leadership.epoch(), history().pop()).unwrap();
+    block_on(ticket.durable()).unwrap();
+    stop(member);
+}
+
 #[test]
 fn each_log_that_ends_before_the_assignment_of_a_partition_is_refused_and_no_other_one() {
     let quorum = node_with_copies();
@@ -224,7 +233,7 @@ fn a_replica_that_may_have_moved_away_is_a_note_and_the_node_leads_without_it() 
         quorum
             .place
             .run(&["repair", "-c", "c1"])
-            .expect(0, "if these partitions were moved to other brokers");
+            .expect(0, "If these partitions were moved to other brokers");
         assert_eq!(refused_partition(&quorum).as_deref(), Some("a-0"));
 
         quorum.place.shell(&format!("mv d1/a-0 outside-{has_only_snapshot}")).expect(0, "");
@@ -232,17 +241,36 @@ fn a_replica_that_may_have_moved_away_is_a_note_and_the_node_leads_without_it() 
     }
 }
 
+/// `restore` said "Nothing to restore", and told the operator to start the node.
+#[test]
+fn no_restore_is_needless_if_a_move_may_be_lost_and_the_advice_finds_the_newer_log() {
+    let quorum = node_with_copies();
+    let place = &quorum.place;
+    go_back_to(&quorum, MOVED_AWAY);
+    // That answer is only for a dynamic quorum.
+    quorum.follow_restore(&place.run(&["restore", "-c", "c1"]).expect(0, "").out);
+    write_snapshot(&quorum);
+
+    place.shell("cp -r d1 older").expect(0, "");
+    move_back(&quorum);
+    place.shell("mv d1 newer && mv older d1").expect(0, "");
+    add_partition(&quorum, "a-0");
+    place.run(&["restore", "-c", "c1"]).expect(5, "a-0 (on other brokers)");
+
+    let plan = place.run(&["restore", "-c", "c1", "--older-copy", "d1"]).expect(0, "0. Survey").out;
+    assert_eq!(plan.matches("LostRecords").count(), 1, "{plan}");
+
+    place.run(&["verify", "d1", "newer"]).expect(0, "newer has the newest log");
+    place.run(&["restore", "-c", "c1", "--from", "newer", "--yes"]).expect(0, "");
+    assert_eq!(refused_partition(&quorum), None);
+}
+
 #[test]
 fn a_move_back_after_the_newest_snapshot_explains_the_partition() {
     let quorum = node_with_copies();
     go_back_to(&quorum, MOVED_AWAY);
     replace_log_by_snapshot(&quorum);
-
-    let member = quorum.start(1);
-    let leadership = lead(&member, &[]);
-    let ticket = member.unchecked_log().append_records(leadership.epoch(), history().pop()).unwrap();
-    block_on(ticket.durable()).unwrap();
-    stop(member);
+    move_back(&quorum);
 
     add_partition(&quorum, "a-0");
     let ran = quorum.place.run(&["verify", "-c", "c1"]).expect(0, "");

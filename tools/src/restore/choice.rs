@@ -250,13 +250,16 @@ pub(super) async fn unknown_partitions(
         chosen.chain.records(disk, |_, record| unknown.apply(&record)).await?;
     }
 
+    let is_in_report = |finding: &Finding| {
+        chosen.report.doubts().any(|doubt| doubt.expected == finding.expected && doubt.found == finding.found)
+    };
     match lost_partitions(&unknown, &chosen.report) {
         Some(finding) if unknown.missing_topics() == all && !may_begin_again => Err(RestoreError::Unsound {
             dir: chosen.path.clone(),
             finding: Box::new(finding),
             lacks_records: true,
         }),
-        finding => Ok(finding.filter(|finding| !chosen.report.findings.contains(finding))),
+        finding => Ok(finding.filter(|finding| !is_in_report(finding))),
     }
 }
 

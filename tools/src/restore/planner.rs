@@ -13,6 +13,7 @@ use super::state::RestoredState;
 use super::target::{check_other_dirs, target};
 use super::{choice, install};
 use crate::offline::judge::no_log::has_partitions;
+use crate::offline::judge::partitions::doubtful_move;
 use crate::offline::progress::OnProgress;
 use crate::offline::{Finding, Place, Remedy, Target};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
@@ -232,14 +233,15 @@ pub(super) fn refuse_needless(request: &RestoreRequest) -> Result<(), RestoreErr
     let Some(own) = request.own_copy() else { return Ok(()) };
     let dir = request.config.metadata_dir().to_path_buf();
 
+    let doubtful_move = doubtful_move(&own.report);
     let needs_work =
         |finding: &&Finding| !matches!(finding.remedy, Remedy::Advice(_)) && !finding.is_left_by_repair();
-    Err(match own.report.findings.iter().find(needs_work) {
+    Err(match own.report.findings.iter().find(needs_work).or(doubtful_move) {
         None => RestoreError::NotNeeded { node_id: request.config.node_id(), dir },
         Some(finding) => RestoreError::Unsound {
             dir,
             finding: Box::new(finding.clone()),
-            lacks_records: own.loss().is_some(),
+            lacks_records: own.loss().or(doubtful_move).is_some(),
         },
     })
 }

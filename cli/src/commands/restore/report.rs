@@ -23,6 +23,7 @@ use crate::views::lists::nodes;
 use crate::views::lists::{counted, list};
 use crate::views::sentences::values::Name;
 use kraftlog_tools::PlanId;
+use kraftlog_tools::offline::{Finding, Kind};
 use kraftlog_tools::restore::{CopyPosition, Fit, FitReport, RestorePlan, RestoreRisks};
 use serde::Serialize;
 
@@ -253,7 +254,7 @@ impl<'a> Report<'a> {
             };
             lost.push(format!("Later changes of configs, users, ACLs, and quotas.{unknown}"));
         } else {
-            lost.extend(first_ones(self.plan.doubts().iter().map(fact)));
+            lost.extend(first_ones(self.plan.doubts().iter().map(fact_before_fit)));
             let settings = self.plan.missing().filter(|missing| !missing.settings.is_empty());
             let known = settings.map_or_else(String::new, |missing| {
                 format!(" {} has these: {}.", missing.newer.display(), list(&missing.settings))
@@ -443,5 +444,14 @@ pub(crate) fn print_steps(steps: &[Step], is_done: bool, out: &mut Output) -> Re
         Ok(())
     } else {
         print_section("When the cluster works (the restore prints these steps in full):", &later, &[], out)
+    }
+}
+
+/// A loss without an offset is one that partitions show, and a fit can bring these back.
+fn fact_before_fit(doubt: &Finding) -> String {
+    if doubt.kind == Kind::LostRecords && doubt.offset.is_none() {
+        format!("{}. This describes the log before the surveys add their partitions.", fact(doubt))
+    } else {
+        fact(doubt)
     }
 }

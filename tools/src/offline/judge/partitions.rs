@@ -13,7 +13,7 @@ use std::path::Path;
 const NAMES_MAX: usize = 10;
 
 const AFTER_RESTORE: &str = "the restored copy lacks them; copy these partitions to another place, because the start renames them to *-stray. For a controller on kraftlog, move them there, because it does not lead beside them";
-const MAY_HAVE_MOVED: &str = "if these partitions were moved to other brokers, nothing is lost; a controller on kraftlog leads after you have moved them out of the log directories. Otherwise the log is an older copy: do not start the node, because the start renames them to *-stray, and restore it from a newer copy";
+const MAY_HAVE_MOVED: &str = "the log may be an older copy, and a start renames these partitions to *-stray. First stop a broker, and give its log directory and this one to `kraftlog verify`. If the broker has the newer log, restore from it. If these partitions were moved to other brokers, nothing is lost; a controller on kraftlog leads after you have moved them out of the log directories";
 
 /// `log` is the report of the log that lacks these partitions.
 pub(crate) fn lost_partitions(unknown: &UnknownPartitions, log: &NodeReport) -> Option<Finding> {
@@ -79,4 +79,9 @@ pub(super) fn check_partitions(unknown: &UnknownPartitions, report: &mut NodeRep
     } else {
         finding
     });
+}
+
+/// The note for partitions that were either moved away, or whose move to this node the log has lost.
+pub(crate) fn doubtful_move(report: &NodeReport) -> Option<&Finding> {
+    report.notes.iter().find(|note| note.remedy == Remedy::Advice(MAY_HAVE_MOVED))
 }
