@@ -42,7 +42,7 @@ impl Member {
     /// This node is no [voter](Member::is_voter), or leads; or its log could not store the election. `Retry` if it campaigns already, if it
     /// is a [new voter](Member::is_new_voter) that must catch up first, or if a voter is missing in the first election. Report that, and follow.
     /// [`QuorumError::LostLog`] if it is the only voter, and its log directories have a partition that its log does not assign to it.
-    /// That can also be a partition that was moved to other brokers, or whose deletion the log no longer has. Move such a directory away.
+    /// That can also be a partition that was moved to other brokers, or whose deletion the log no longer has. Only then move it away.
     /// This check reads the log, so it can also fail as a replay does.
     ///
     /// # Cancel safety
