@@ -7,6 +7,7 @@ use crate::base::quoting::{absolute, printable, program, quote_absolute};
 use clap::Args;
 use kraftlog_backup::{ArchiveFault, BackupError, Location, Store, StoreOptions, unused_settings};
 use kraftlog_core::ErrorKind;
+use kraftlog_io::DirLock;
 use std::io;
 use std::sync::Once;
 
@@ -57,6 +58,12 @@ pub(crate) fn failure(error: BackupError) -> Failure {
             let next = "profiles in ~/.aws are not read. To use the role of this machine or container, add --aws-metadata-service";
             (Exit::USAGE, "NoCredentials", Some(next.to_owned()))
         }
+        // With --live, `verify` does not look for all signs of a loss.
+        BackupError::Incomplete { dir, .. } if matches!(DirLock::probe(dir), Ok(None)) => (
+            Exit::REFUSED,
+            "Refused",
+            Some(format!("see what helps: {} verify {}", program(), quote_absolute(dir))),
+        ),
         BackupError::Unusable { dir, .. } | BackupError::Incomplete { dir, .. } => (
             Exit::REFUSED,
             "Refused",

@@ -2,7 +2,7 @@
 
 use super::check_start_table::{TABLE, prepared};
 use super::support::Place;
-use super::verify::{node_tree, unchanged_json};
+use super::verify::{names, node_tree, unchanged_json};
 
 struct Row<'a> {
     name: &'a str,
@@ -89,10 +89,12 @@ impl Row<'_> {
         assert_eq!(ran.code, 0, "{name}: {}{}", ran.out, ran.err);
 
         let (code, report) = unchanged_json(place, &["verify", "-c", "c", "copy", "--deep"]);
-        assert_eq!(code, 0, "{name}: {report:#}");
         // Kafka's log ends at 195. Only a last batch that was never complete may be missing.
         let end = report["directories"][0]["log"]["endOffset"].as_i64().unwrap();
         assert!(end >= if name == "torn/records" { 193 } else { 195 }, "{name}: the log ends at {end}");
+        // The copy shows that this batch was complete.
+        let expected = if end < 195 { (1, vec!["LostRecords"]) } else { (0, Vec::new()) };
+        assert_eq!((code, names(&report, "findings")), expected, "{name}: {report:#}");
         let last = (end.min(195) - 1).to_string();
         assert_eq!(place.run(&["diff", "d", "copy", "--from", &last, "--to", &last]).code, 0, "{name}");
         if self.repair.contains("--from") {

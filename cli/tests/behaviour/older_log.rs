@@ -2,11 +2,13 @@
 
 use super::members::{Quorum, lead, stop};
 use super::repair::printed_command;
+use super::support::ID;
 use super::verify::{names, unchanged_json};
 use kraftlog_codecs::metadata::*;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::quorum::QuorumError;
 use kraftlog_io::rt::block_on;
+use std::collections::BTreeSet;
 
 /// Each partition of node 1, and how many records of the history a log needs for it.
 const PARTITIONS: [(&str, usize); 5] = [("a-0", 2), ("a-1", 3), ("a-2", 5), ("b-0", 9), ("b-1", 13)];
@@ -99,10 +101,27 @@ fn go_back_to(quorum: &Quorum, count: usize) {
     quorum.place.shell(&format!("rm -r d1 && cp -r copy{count} d1")).expect(0, "");
 }
 
+/// Gives the node the log directory `data`. Its log stays in `d1`.
+fn add_log_dir(quorum: &Quorum) {
+    let commands = r#"sed -i 's/^log.dirs/metadata.log.dir/' c1 && echo "log.dirs=$PWD/data" >>c1"#;
+    quorum.place.shell(commands).expect(0, "");
+    quorum.place.run(&["format", "-c", "c1", "-t", ID, "--ignore-formatted"]).expect(0, "");
+}
+
+/// The name of the directory to which a broker moves the partition from another log directory.
+fn future(name: &str) -> String {
+    format!("{name}.{:032}-future", 1)
+}
+
 fn add_partition(quorum: &Quorum, name: &str) {
-    quorum
-        .place
-        .write(&format!("d1/{name}/partition.metadata"), format!("version: 0\ntopic_id: {}", topic_id(name)));
+    add_partition_in(quorum, "d1", name);
+}
+
+fn add_partition_in(quorum: &Quorum, log_dir: &str, name: &str) {
+    quorum.place.write(
+        &format!("{log_dir}/{name}/partition.metadata"),
+        format!("version: 0\ntopic_id: {}", topic_id(name)),
+    );
 }
 
 /// The partition because of which the node refuses to lead.
@@ -161,9 +180,80 @@ fn each_log_that_ends_before_the_assignment_of_a_partition_is_refused_and_no_oth
             let ran = quorum.place.run(&["verify", "-c", "c1"]);
             let found = (ran.code, ran.out.contains("LostRecords"), ran.out.contains(&format!("d1/{name}")));
             assert_eq!(found, (i32::from(is_lost), is_refused, is_refused), "{name}, {count}: {}", ran.out);
+            quorum.place.run(&["check-start", "-c", "c1"]).expect(i32::from(is_refused), "");
             assert_eq!(refused_partition(&quorum).as_deref(), is_refused.then_some(name), "{name}, {count}");
         }
     }
+}
+
+#[test]
+fn each_command_compares_the_partitions_of_all_log_directories_and_the_future_ones() {
+    let quorum = node_with_copies();
+    let place = &quorum.place;
+    go_back_to(&quorum, 2);
+    add_log_dir(&quorum);
+    // Only a dynamic quorum gets the answer "Nothing to restore".
+    quorum.follow_restore(&place.run(&["restore", "-c", "c1"]).expect(0, "").out);
+    write_snapshot(&quorum);
+
+    let set_aside = ["stray", "delete"].map(|state| future("a-1").replace("future", state));
+    let harmless = ["a-0".to_owned(), future("a-0")].into_iter().chain(set_aside);
+    let lost = ["a-1".to_owned(), future("a-1"), "b-0".to_owned(), future("b-0")];
+
+    for (name, is_lost) in harmless.map(|name| (name, false)).chain(lost.map(|name| (name, true))) {
+        for log_dir in ["d1", "data"] {
+            add_partition_in(&quorum, log_dir, &name);
+            let path = format!("{log_dir}/{name}");
+
+            for (command, code) in
+                [("verify", 1), ("check-start", 1), ("info", 1), ("repair", 5), ("restore", 5)]
+            {
+                let (code, text) = if is_lost { (code, path.as_str()) } else { (0, "") };
+                place.run(&[command, "-c", "c1"]).expect(code, text);
+            }
+            assert_eq!(refused_partition(&quorum).as_ref(), is_lost.then_some(&name));
+            place.shell(&format!("rm -r {path}")).expect(0, "");
+        }
+    }
+}
+
+#[test]
+fn a_partition_in_another_log_directory_shows_that_the_whole_log_is_lost() {
+    let quorum = node_with_copies();
+    let place = &quorum.place;
+    add_log_dir(&quorum);
+    place.shell("rm -r d1/__cluster_metadata-0").expect(0, "");
+    place.run(&["verify", "-c", "c1"]).expect(0, "");
+
+    add_partition_in(&quorum, "data", "a-0");
+    place.run(&["verify", "-c", "c1"]).expect(1, "LostRecords");
+
+    quorum.follow_restore(&place.run(&["restore", "-c", "c1", "--from", "copy15"]).expect(0, "").out);
+    assert_eq!(refused_partition(&quorum), None);
+}
+
+#[test]
+fn the_note_after_a_restore_names_each_directory_that_the_operator_must_move() {
+    let quorum = node_with_copies();
+    let place = &quorum.place;
+    add_log_dir(&quorum);
+    for number in 0..15 {
+        for name in [format!("a-{number}"), future(&format!("a-{number}")), format!("b-{number}")] {
+            add_partition_in(&quorum, "data", &name);
+        }
+    }
+    place.run(&["verify", "-c", "c1"]).expect(1, "and 27 more");
+
+    place.shell("rm -r d1/__cluster_metadata-0").expect(0, "");
+    quorum.follow_restore(&place.run(&["restore", "-c", "c1", "--older-copy", "copy2"]).expect(0, "").out);
+
+    let text = place.run(&["check-start", "-c", "c1"]).expect(1, "move their directories out").out;
+    let named = BTreeSet::from_iter(text.split([' ', ',', ';']).filter(|word| word.contains("/data/")));
+    place.shell(&format!("mkdir outside && mv {} outside", Vec::from_iter(named).join(" "))).expect(0, "");
+
+    place.run(&["check-start", "-c", "c1"]).expect(0, "would start");
+    assert!(place.path("data/a-0").exists());
+    assert_eq!(refused_partition(&quorum), None);
 }
 
 #[test]
@@ -207,8 +297,7 @@ fn a_missing_topic_does_not_hide_the_other_partitions_from_verify_or_from_a_plan
         add_partition(&quorum, name);
     }
 
-    let found =
-        "a log without 1 such topic(s), which also does not assign to this node: a-3, a-2 (on other brokers)";
+    let found = "a log without 1 such topic(s) for b-0, b-1, which also does not assign to this node: a-3, a-2 (on other brokers)";
     quorum.place.run(&["verify", "-c", "c1"]).expect(1, found);
 
     quorum.place.shell("rm -r d1/__cluster_metadata-0").expect(0, "");
@@ -218,7 +307,7 @@ fn a_missing_topic_does_not_hide_the_other_partitions_from_verify_or_from_a_plan
 
 /// The files of a replica that was moved away look like those of one whose move to this node is lost.
 #[test]
-fn a_replica_that_may_have_moved_away_is_a_note_and_the_node_leads_without_it() {
+fn a_replica_that_may_have_moved_away_is_a_note_and_the_node_starts_only_without_it() {
     let quorum = node_with_copies();
 
     for has_only_snapshot in [false, true] {
@@ -230,13 +319,16 @@ fn a_replica_that_may_have_moved_away_is_a_note_and_the_node_leads_without_it() 
 
         let (code, report) = unchanged_json(&quorum.place, &["verify", "-c", "c1"]);
         assert!(code == 0 && names(&report, "notes").contains(&"LostRecords"), "{report:#}");
-        quorum
-            .place
-            .run(&["repair", "-c", "c1"])
-            .expect(0, "If these partitions were moved to other brokers");
+        quorum.place.run(&["repair", "-c", "c1"]).expect(0, "these partitions were moved to other brokers");
+        for server in ["kafka", "kraftlog"] {
+            let ran = quorum.place.run(&["check-start", "-c", "c1", "--for", server]);
+            ran.expect(1, "move their directories out of the log directories");
+        }
         assert_eq!(refused_partition(&quorum).as_deref(), Some("a-0"));
 
+        quorum.place.run(&["verify", "-c", "c1", "copy14"]).expect(0, "");
         quorum.place.shell(&format!("mv d1/a-0 outside-{has_only_snapshot}")).expect(0, "");
+        quorum.place.run(&["check-start", "-c", "c1"]).expect(0, "would start");
         assert_eq!(refused_partition(&quorum), None);
     }
 }
@@ -260,8 +352,11 @@ fn no_restore_is_needless_if_a_move_may_be_lost_and_the_advice_finds_the_newer_l
     let plan = place.run(&["restore", "-c", "c1", "--older-copy", "d1"]).expect(0, "0. Survey").out;
     assert_eq!(plan.matches("LostRecords").count(), 1, "{plan}");
 
+    place.run(&["check-start", "-c", "c1"]).expect(1, "kraftlog verify -c CONFIG DIR");
+    place.run(&["verify", "-c", "c1", "newer"]).expect(1, "kraftlog restore -c CONFIG --from DIR");
     place.run(&["verify", "d1", "newer"]).expect(0, "newer has the newest log");
     place.run(&["restore", "-c", "c1", "--from", "newer", "--yes"]).expect(0, "");
+    place.run(&["check-start", "-c", "c1"]).expect(0, "would start");
     assert_eq!(refused_partition(&quorum), None);
 }
 

@@ -166,6 +166,16 @@ fn an_only_voter_or_a_partition_shows_that_no_election_has_truncated_a_log() {
     }
 }
 
+#[test]
+fn a_partition_in_another_log_directory_shows_the_truncation_too() {
+    let place = truncated_at_damage(&[1, 2, 3]);
+    does(&place, r#"mkdir d2; mv last-0 d2; echo "log.dirs=$PWD/d1,$PWD/d2" >>F"#);
+    does(&place, "grep -v directory.id d1/meta.properties >d2/meta.properties");
+
+    let (_, report) = unchanged_json(&place, &["verify", "-c", "F", "backup"]);
+    assert!(names(&report, "findings").contains(&"LogsDiffer"), "{report:#}");
+}
+
 /// The truncated log has stopped, and the whole one has gone on to a still higher epoch.
 #[test]
 fn the_election_of_an_only_voter_shows_a_truncation_also_in_the_older_log() {

@@ -89,7 +89,7 @@ pub enum Cause {
 
     #[error("{} is not a topic partition, and a Kafka broker stops on it; move it away, or give log.dirs a directory of its own", path.display())]
     ForeignDirectory { path: PathBuf },
-    #[error("{} and {} are the same partition; move the older one away", first.display(), second.display())]
+    #[error("{} and {} are the same partition; compare the sizes of their *.log files, because Kafka creates an empty partition while a disk is missing. Move the one whose records you do not need out of the log directories, and keep it", first.display(), second.display())]
     DuplicatePartition { first: PathBuf, second: PathBuf },
     #[error("line {line} of {} is invalid, and Kafka takes the log directory offline for it; move the file away", path.display())]
     OffsetsDamaged { path: PathBuf, line: usize },
@@ -112,6 +112,10 @@ pub enum Cause {
     OtherVoterAddress { configured: String, voters: Vec<String> },
     #[error("{} says that this voter may have forgotten votes or records; Kafka ignores that file, and can elect a leader that lacks committed records; start Kafka here only while the other voters have a leader", path.display())]
     NewVoter { path: PathBuf },
+    /// As `PartitionsMissing`, whose name it has, but on an only voter with other brokers.
+    #[error("no log directory has {count} partition(s) whose only replica is this node, such as {}; Kafka starts without their records; check log.dirs and the mounted disks. The log may also be an older copy that lacks their move to another broker, which would then rename them to *-stray. So stop a broker that was running when this node stopped, and run `kraftlog verify -c CONFIG DIR` with the configuration of this node and the metadata directory of that broker. If it fails, follow its advice. If it passes, and these partitions are new or their disk is lost, start the node despite this problem", first.escape_debug())]
+    #[non_exhaustive]
+    PartitionsMissingOrMoved { first: String, count: usize },
 }
 
 fn way_out_of(fault: &RecordFault, is_redundant: bool) -> &'static str {
@@ -190,7 +194,7 @@ impl Cause {
             Cause::OffsetsDamaged { .. } => "OffsetsDamaged",
             Cause::TopicIdLost { .. } => "TopicIdLost",
             Cause::TopicsLost { .. } => "TopicsLost",
-            Cause::PartitionsMissing { .. } => "PartitionsMissing",
+            Cause::PartitionsMissing { .. } | Cause::PartitionsMissingOrMoved { .. } => "PartitionsMissing",
             Cause::LoopbackVoter(_) => "LoopbackVoter",
             Cause::DoubledIdentity(_) => "DoubledIdentity",
         }

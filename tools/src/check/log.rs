@@ -23,6 +23,7 @@ pub(super) struct LogFacts {
     pub(super) vote: Option<QuorumState>,
     pub(super) new_voter_mark: Option<PathBuf>,
     pub(super) end: Offset,
+    pub(super) ends_with_restore: bool,
     pub(super) content: Content,
 }
 
@@ -70,6 +71,7 @@ async fn read(
             vote: None,
             new_voter_mark: None,
             end: Offset::ZERO,
+            ends_with_restore: false,
             content: Content::default(),
         });
     }
@@ -110,6 +112,7 @@ async fn read(
         vote: plan.files.vote().cloned(),
         new_voter_mark: plan.files.new_voter_mark(),
         end: plan.end(),
+        ends_with_restore: directory.report.history.ends_with_restore(),
         voters: plan.voters,
     })
 }

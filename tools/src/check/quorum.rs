@@ -4,6 +4,7 @@ use super::cause::Cause;
 use super::finding::{Effect, Finding};
 use super::log::LogFacts;
 use crate::offline::NodeReport;
+use crate::offline::judge::no_log::asks_only_itself;
 use kraftlog_codecs::names;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::internal::{is_loopback_corrected, loopback_voters};
@@ -112,15 +113,4 @@ fn is_same_host(one: &str, other: &str) -> bool {
 pub(super) fn has_vote(report: &NodeReport) -> bool {
     let own = report.node_id.and_then(|id| report.voters.get(&id));
     own.is_some_and(|expected| expected.is_none() || *expected == report.directory_id)
-}
-
-/// True if all bootstrap servers are addresses of this node.
-fn asks_only_itself(config: &NodeConfig) -> bool {
-    config.bootstrap_servers().iter().all(|server| {
-        let mut own = config.controller_listeners().iter();
-        own.any(|at| {
-            server.replace(['[', ']'], "")
-                == format!("{}:{}", at.host.as_deref().unwrap_or("localhost"), at.port)
-        })
-    })
 }

@@ -108,6 +108,8 @@ impl Walk<'_> {
     }
 
     /// A broker compares its partitions with the metadata of the leader, which is this log only if the node can lead.
+    ///
+    /// Unlike the judgement, this uses only the state from which the node starts. Beside a new log, a partition needs no topic id to count.
     fn lost_topics(&self, config: &NodeConfig, log: &LogFacts) -> Option<Finding> {
         let is_new = log.content.image().metadata_version().is_none();
         let is_lost = |id: &Option<Uuid>| id.map_or(is_new, |id| !log.content.knows_topic(id));
@@ -117,14 +119,21 @@ impl Walk<'_> {
         config.has_role(ProcessRole::Controller).then(|| Finding::both(effect, cause))
     }
 
-    /// Only a warning: a node that stopped just after the creation of a topic has not created its directories yet.
+    /// Usually a warning: a node that stopped just after the creation of a topic has not created its directories yet. But an older log
+    /// of an only voter takes a partition away from the broker to which it was moved. The plan of a restore has warned of that.
     fn missing_partitions(&self, config: &NodeConfig, log: &LogFacts) -> Option<Finding> {
         let all = log.content.image().topics().iter().flat_map(|topic| {
             let only_here = topic.partitions().filter(|one| one.replicas.iter().eq([config.node_id().0]));
             only_here.map(|one| format!("{}-{}", topic.name(), one.id))
         });
         let missing: Vec<String> = all.filter(|name| !self.partitions.contains_key(name)).collect();
-        let cause = Cause::PartitionsMissing { count: missing.len(), first: missing.into_iter().min()? };
-        Some(Finding::kafka(Effect::Warning, cause))
+        let (count, first) = (missing.len(), missing.into_iter().min()?);
+
+        let has_other_brokers = log.content.image().brokers().keys().any(|id| *id != config.node_id().0);
+        Some(if log.is_only_voter(config.node_id()) && has_other_brokers && !log.ends_with_restore {
+            Finding::kafka(Effect::Unsafe, Cause::PartitionsMissingOrMoved { count, first })
+        } else {
+            Finding::kafka(Effect::Warning, Cause::PartitionsMissing { count, first })
+        })
     }
 }

@@ -130,6 +130,11 @@ impl History {
         self.spans().windows(2).filter_map(restore).collect()
     }
 
+    /// True if a restore wrote its last record.
+    pub(crate) fn ends_with_restore(&self) -> bool {
+        self.restores().last().is_some_and(|restore| restore.epoch == self.position().0)
+    }
+
     /// Returns how this log is related to another one. [`relation`](super::relation) also compares all batches and the topics.
     pub fn relation(&self, other: &History) -> Relation {
         let common = self.common_end(other);

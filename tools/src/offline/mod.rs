@@ -48,6 +48,7 @@ mod kind;
 #[cfg(feature = "loader")]
 pub(crate) mod load;
 pub(crate) mod log_map;
+mod older_voter;
 pub(crate) mod place;
 pub(crate) mod progress;
 #[cfg(feature = "image")]

@@ -12,22 +12,30 @@ pub struct Target {
     path: PathBuf,
     config: Option<NodeConfig>,
     has_all_dirs: bool,
+    /// See [`Place::compared_dirs`]. `None` means the directory itself.
+    compared_dirs: Option<Vec<PathBuf>>,
 }
 
 impl Target {
     /// A log directory, its `__cluster_metadata-0`, or a copy of one of them.
     pub fn dir(path: impl Into<PathBuf>) -> Target {
-        Target { path: path.into(), config: None, has_all_dirs: false }
+        Target { path: path.into(), config: None, has_all_dirs: false, compared_dirs: None }
     }
 
     /// All log directories of a node. They are also compared with its configuration.
     pub fn node(config: NodeConfig) -> Target {
-        Target { path: config.metadata_dir().to_path_buf(), config: Some(config), has_all_dirs: true }
+        let target = Target::dir(config.metadata_dir()).with_partitions_of(&config);
+        Target { config: Some(config), has_all_dirs: true, ..target }
     }
 
-    /// The same, without the log directories that have only topics.
+    /// The same, without the log directories that have only topics. Their partitions are still compared with the log.
     pub fn metadata_dir(config: NodeConfig) -> Target {
         Target { has_all_dirs: false, ..Target::node(config) }
+    }
+
+    /// Also compares the log with the partitions in the other log directories of this node.
+    pub(crate) fn with_partitions_of(self, config: &NodeConfig) -> Target {
+        Target { compared_dirs: Some(config.all_dirs()), ..self }
     }
 }
 
@@ -41,6 +49,8 @@ pub struct Place {
     pub part_dir: PathBuf,
     /// All log directories, sorted.
     pub dirs: Vec<PathBuf>,
+    /// The log directories whose partitions are compared with the log.
+    pub(crate) compared_dirs: Vec<PathBuf>,
     pub(crate) config: Option<NodeConfig>,
     /// The caller has named the partition directory, so there may be no identity.
     pub(crate) is_log_only: bool,
@@ -52,7 +62,7 @@ impl Place {
     /// # Errors
     /// Those of the disk, also for a directory without configuration that does not exist.
     pub async fn of(disk: &dyn Disk, target: &Target) -> Result<Place, IoError> {
-        let Target { path, config, has_all_dirs } = target.clone();
+        let Target { path, config, has_all_dirs, compared_dirs } = target.clone();
         let entries = if config.is_some() { Vec::new() } else { disk.list(&path).await? };
         let named = part_dir_named(&path);
         let is_log = |name: &str| {
@@ -68,13 +78,22 @@ impl Place {
         };
         let dirs =
             config.as_ref().filter(|_| has_all_dirs).map_or_else(|| vec![home.clone()], NodeConfig::all_dirs);
-        Ok(Place { home, part_dir, dirs, config, is_log_only })
+        let compared_dirs =
+            if is_log_only { Vec::new() } else { compared_dirs.unwrap_or_else(|| dirs.clone()) };
+        Ok(Place { home, part_dir, dirs, compared_dirs, config, is_log_only })
     }
 
     /// A folder with segments or snapshots.
     pub(crate) fn of_folder(dir: &Path) -> Place {
         let home = part_dir_named(dir).map_or(dir.to_path_buf(), |named| disk::parent(&named));
-        Place { dirs: vec![home.clone()], home, part_dir: dir.to_path_buf(), config: None, is_log_only: true }
+        Place {
+            dirs: vec![home.clone()],
+            compared_dirs: Vec::new(),
+            home,
+            part_dir: dir.to_path_buf(),
+            config: None,
+            is_log_only: true,
+        }
     }
 
     /// Returns the process that uses the metadata directory. The locks are those of this machine, whatever the disk is; see also

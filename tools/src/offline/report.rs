@@ -79,6 +79,8 @@ pub struct NodeReport {
     pub(crate) part_dir: PathBuf,
     /// The snapshot from which a node starts replaces the log.
     pub(crate) is_replaced: bool,
+    /// The log directories whose partitions can show a loss of this log.
+    pub(super) compared_dirs: Vec<PathBuf>,
     /// The ids of its log directories.
     pub(super) directory_ids: Vec<Uuid>,
     /// The ids with which it has registered as a broker, and that none of these directories has.

@@ -1,12 +1,12 @@
 //! Verifies all targets, and again if running nodes may have caused what was found.
 
-use super::compare;
 use super::finding::Finding;
 use super::judge::node;
 use super::place::{Place, Target};
 use super::progress::{OnProgress, Progress};
 use super::report::Report;
 use super::request::{Job, VerifyError, VerifyOptions};
+use super::{compare, older_voter};
 use kraftlog_core::internal::file_changed_error;
 use kraftlog_io::{Disk, IoError, IoErrorKind, Rt};
 use std::collections::HashSet;
@@ -92,5 +92,10 @@ async fn once(
         nodes.push(node::check(Job { disk, place, options, progress }).await?);
     }
     let comparisons = compare::all(disk, &mut nodes, progress).await?;
-    Ok(Report { nodes, comparisons })
+
+    let mut report = Report { nodes, comparisons };
+    if !options.live {
+        older_voter::check(places, &mut report);
+    }
+    Ok(report)
 }

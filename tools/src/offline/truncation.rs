@@ -12,6 +12,7 @@ use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_core::Offset;
 use kraftlog_core::internal::UnknownPartitions;
 use kraftlog_io::{Disk, IoError};
+use std::collections::BTreeSet;
 
 /// The offsets at which an only voter has elected itself, while no other node is known to have led just before. If another log has
 /// records there, this voter has lost records of its own.
@@ -55,7 +56,7 @@ async fn self_elections(disk: &dyn Disk, log: &NodeReport) -> Result<Vec<Offset>
     Ok(offsets)
 }
 
-/// True if the replaced records of `older` create a topic that has a partition beside one of the logs. A broker applies only committed
+/// True if the replaced records of `older` create a topic that has a partition on one of the two nodes. A broker applies only committed
 /// records. A new partition of an older topic proves nothing, because the next leader can create the same one again.
 pub(super) async fn of_topic_in_use(
     disk: &dyn Disk,
@@ -63,7 +64,9 @@ pub(super) async fn of_topic_in_use(
     newer: &NodeReport,
     at: Offset,
 ) -> Result<bool, IoError> {
-    let mut unknown = UnknownPartitions::in_dirs(disk, &[older.path.clone(), newer.path.clone()], None).await;
+    let dirs = [older, newer].into_iter().flat_map(|node| node.compared_dirs.iter().chain([&node.path]));
+    let dirs = Vec::from_iter(BTreeSet::from_iter(dirs.cloned()));
+    let mut unknown = UnknownPartitions::in_dirs(disk, &dirs, None).await;
     let all = unknown.missing_topics();
     if all == 0 {
         return Ok(false);

@@ -6,7 +6,7 @@
 //! it is refused, with two exceptions: it is the log of the restored node, or an earlier point is restored. Then its newest undamaged
 //! snapshot is used, and the records after it up to the damage.
 
-use super::copy::{LogCopy, read_directory};
+use super::copy::{LogCopy, read_for_node};
 use super::difference::difference;
 use super::error::RestoreError;
 use super::missing::Missing;
@@ -44,7 +44,7 @@ pub(super) async fn choose(
             Some(Ok(copy)) => Ok(copy.clone()),
             // A single node may have nothing else. Its files are kept. An earlier point may be before the damage.
             Some(Err(cause)) if path == request.config.metadata_dir() || extent == Extent::Part => {
-                let directory = read_directory(disk, path).await.map_err(unusable)?;
+                let directory = read_for_node(disk, &request.config, path).await.map_err(unusable)?;
                 LogCopy::up_to_damage(disk, path, &directory).await.map_err(|_| unusable(cause.clone()))
             }
             Some(Err(cause)) => Err(unusable(cause.clone())),
@@ -236,12 +236,14 @@ fn had_other_records(reached: Option<Offset>, epochs: &[EpochEntry], chosen: &Lo
 }
 
 /// The partitions of this node that the chosen copy does not assign to it. Some may have been deleted or moved while the node was stopped.
-/// If the copy has none of their topics, it probably began again, and is refused unless `may_begin_again`.
+///
+/// Unless `accepts_loss`, two copies are refused: one that has none of their topics, because it probably began again, and one that cannot
+/// help an only voter.
 pub(super) async fn unknown_partitions(
     disk: &dyn Disk,
     request: &RestoreRequest,
     chosen: &LogCopy,
-    may_begin_again: bool,
+    accepts_loss: bool,
 ) -> Result<Option<Finding>, RestoreError> {
     let mut unknown =
         UnknownPartitions::in_dirs(disk, &request.config.all_dirs(), Some(request.config.node_id())).await;
@@ -250,17 +252,30 @@ pub(super) async fn unknown_partitions(
         chosen.chain.records(disk, |_, record| unknown.apply(&record)).await?;
     }
 
-    let is_in_report = |finding: &Finding| {
-        chosen.report.doubts().any(|doubt| doubt.expected == finding.expected && doubt.found == finding.found)
-    };
+    let is_refused =
+        !accepts_loss && (unknown.missing_topics() == all || adds_nothing_for_only_voter(request, chosen));
+    // A note lists the same partitions in another form, so `found` can differ.
+    let is_in_report =
+        |finding: &Finding| chosen.report.doubts().any(|doubt| doubt.expected == finding.expected);
     match lost_partitions(&unknown, &chosen.report) {
-        Some(finding) if unknown.missing_topics() == all && !may_begin_again => Err(RestoreError::Unsound {
+        Some(finding) if is_refused => Err(RestoreError::Unsound {
             dir: chosen.path.clone(),
             finding: Box::new(finding),
             lacks_records: true,
         }),
         finding => Ok(finding.filter(|finding| !is_in_report(finding))),
     }
+}
+
+/// True if this node is the only voter, and the copy is its own log or no newer. False after a restore, which has accepted the loss.
+fn adds_nothing_for_only_voter(request: &RestoreRequest, chosen: &LogCopy) -> bool {
+    request.own_copy().is_some_and(|own| {
+        // Without its vote, the files of a static voter do not name the voters.
+        let is_only_voter = own.report.is_only_voter()
+            || (own.report.voters.is_empty() && request.config.static_voters().len() == 1);
+
+        is_only_voter && own.unused_restore().is_none() && chosen.last_change() <= own.last_change()
+    })
 }
 
 /// Refuses if another machine has a newer copy, or if the owner of the newest one still follows a leader.

@@ -17,6 +17,7 @@ use kraftlog_codecs::names;
 use kraftlog_codecs::quorum::QuorumState;
 use kraftlog_core::control::ControlError;
 use kraftlog_core::internal::intact_batch;
+use kraftlog_core::node::NodeConfig;
 use kraftlog_core::{Endpoint, Epoch, NodeId, Offset, OpenError, VoterSet};
 use kraftlog_io::disk::{BoxFuture, list_through_links, read_file};
 use kraftlog_io::{Disk, EntryKind, IoError, LockHolder, OpenHow};
@@ -335,10 +336,28 @@ impl LogCopy {
 }
 
 pub(super) async fn read_directory(disk: &dyn Disk, path: &Path) -> Result<Directory, CopyError> {
+    read_target(disk, path, &Target::dir(path)).await
+}
+
+/// The same, but the node's own log is compared with the partitions in all of its log directories. The rest of the configuration does not
+/// count, because it may already be that of the restored quorum.
+pub(super) async fn read_for_node(
+    disk: &dyn Disk,
+    config: &NodeConfig,
+    path: &Path,
+) -> Result<Directory, CopyError> {
+    if path == config.metadata_dir() {
+        read_target(disk, path, &Target::dir(path).with_partitions_of(config)).await
+    } else {
+        read_directory(disk, path).await
+    }
+}
+
+async fn read_target(disk: &dyn Disk, path: &Path, target: &Target) -> Result<Directory, CopyError> {
     if disk.stat(path).await?.is_none_or(|entry| entry.kind != EntryKind::Dir) {
         return Err(CopyError::NoLog { path: path.to_path_buf() });
     }
-    Ok(Directory::read(disk, &Target::dir(path), VerifyOptions::default(), &|_| {}).await?)
+    Ok(Directory::read(disk, target, VerifyOptions::default(), &|_| {}).await?)
 }
 
 /// The replay passes a feature that it does not know, and has no use for control records.

@@ -91,7 +91,7 @@ impl Fitted {
             open_topics: fit.report().open_topics.clone(),
             new_directory_ids: fit_input::given_ids(&input, &fit),
             log_ends: Some(log_ends(request)),
-            unusable_copy_hashes: unusable_copy_hashes(disk, request).await,
+            unusable_copy_hashes: unusable_copy_hashes(request),
             newest_copy: later.omitted.clone().or_else(|| newest_copy(request)),
         };
 

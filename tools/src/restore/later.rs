@@ -3,7 +3,7 @@
 //! This only adds to a fit. So a log that cannot be replayed is no error here; an error of the disk is.
 
 use super::branches::BranchEnds;
-use super::copy::{LogCopy, read_directory};
+use super::copy::LogCopy;
 use super::error::{CopyError, RestoreError};
 use super::reach::may_end_after;
 use super::repetition::omitted_copy;
@@ -61,7 +61,7 @@ impl Later {
         is_whole_newest: bool,
     ) -> Result<Later, RestoreError> {
         let omitted = omitted_copy(disk, request).await?;
-        let unread = unread_logs(disk, request, ends, restored_end, omitted.as_ref()).await?;
+        let unread = unread_logs(request, ends, restored_end, omitted.as_ref());
 
         // The fit in the node's own log has the retentions of an omitted copy, also if it does not continue the chosen one.
         let fitted = request.own_copy().filter(|_| omitted.is_some()).unwrap_or(ends.newest);
@@ -154,13 +154,12 @@ async fn last_state(
 }
 
 /// The plan has read the last states of `ends`.
-async fn unread_logs(
-    disk: &dyn Disk,
+fn unread_logs(
     request: &RestoreRequest,
     ends: &BranchEnds<'_>,
     restored_end: Option<Offset>,
     omitted: Option<&NewestCopy>,
-) -> Result<Option<UnreadLogs>, IoError> {
+) -> Option<UnreadLogs> {
     let position = ends.newest.last_change();
     let mut names =
         Vec::from_iter(omitted.map(|copy| format!("{} (a copy of the earlier restore)", copy.name)));
@@ -171,9 +170,9 @@ async fn unread_logs(
                 copy.last_change() > position && !ends.is_in_branch(&copy.report.history)
             }
             Ok(copy) => may_end_after(&copy.report, position) || copy.lost_end > Some(position.1),
-            Err(_) => match read_directory(disk, &found.path).await {
-                Ok(directory) => may_end_after(&directory.report, position),
-                Err(error) => !matches!(error, CopyError::NoLog { .. }),
+            Err(error) => match request.unusable.get(&found.path) {
+                Some(report) => may_end_after(report, position),
+                None => !matches!(error, CopyError::NoLog { .. }),
             },
         };
         names.extend(goes_on.then(|| found.path.display().to_string()));
@@ -196,5 +195,5 @@ async fn unread_logs(
             names.push(log.name);
         }
     }
-    Ok((!names.is_empty()).then_some(UnreadLogs { from, names }))
+    (!names.is_empty()).then_some(UnreadLogs { from, names })
 }

@@ -13,6 +13,5 @@ pub(super) fn may_end_after(log: &NodeReport, position: (Epoch, Offset)) -> bool
 
 /// True if the last record of this log is from a restore. `fit_epoch` is the epoch in its `kraftlog.fit`.
 pub(super) fn ends_with_restore(log: &NodeReport, fit_epoch: Option<Epoch>) -> bool {
-    let restore_epoch = log.history.restores().pop().map(|restore| restore.epoch).max(fit_epoch);
-    restore_epoch >= Some(log.history.position().0)
+    log.history.ends_with_restore() || fit_epoch >= Some(log.history.position().0)
 }

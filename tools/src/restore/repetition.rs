@@ -4,7 +4,7 @@
 
 use super::branches::has_last_record;
 use super::broker::BrokerJoin;
-use super::copy::{LogCopy, read_directory};
+use super::copy::LogCopy;
 use super::error::RestoreError;
 use super::fit::FitChoices;
 use super::old_files::OLD_DIR;
@@ -45,7 +45,7 @@ pub(super) async fn check_repetition(
     let has_options =
         [named_end(request), None].into_iter().any(|end| options_hash(request, end) == summary.options_hash);
     if summary.brokers == brokers && has_options && !may_differ && has_joined {
-        if !may_have_new_records(disk, request, &summary).await {
+        if !may_have_new_records(request, &summary) {
             return Ok(true);
         }
         // The other controllers may have this log. The refusal advises to name it.
@@ -62,10 +62,10 @@ pub(super) async fn check_repetition(
 
 /// True if a log may have records of the cluster that the earlier restore did not see. Such records can raise a retention, also if they
 /// are not restored.
-async fn may_have_new_records(disk: &dyn Disk, request: &RestoreRequest, summary: &FitSummary) -> bool {
+fn may_have_new_records(request: &RestoreRequest, summary: &FitSummary) -> bool {
     let Some(ends) = &summary.log_ends else { return false };
     // A damaged copy may have such records, and only a new plan warns of that.
-    if !unusable_copy_hashes(disk, request).await.is_subset(&summary.unusable_copy_hashes) {
+    if !unusable_copy_hashes(request).is_subset(&summary.unusable_copy_hashes) {
         return true;
     }
 
@@ -86,17 +86,17 @@ pub(super) fn log_ends(request: &RestoreRequest) -> BTreeSet<LogEnd> {
 }
 
 /// A hash of how far each unusable copy reaches, because a newer one may take its name. The name counts if nothing else is known.
-pub(super) async fn unusable_copy_hashes(disk: &dyn Disk, request: &RestoreRequest) -> BTreeSet<u64> {
+pub(super) fn unusable_copy_hashes(request: &RestoreRequest) -> BTreeSet<u64> {
     let named = request.copies.iter().filter(|found| found.path != request.config.metadata_dir());
     let mut hashes = BTreeSet::new();
 
     for found in named.filter(|found| found.copy.is_err()) {
-        let identity = match read_directory(disk, &found.path).await.map(|directory| directory.report) {
-            Ok(report) => {
-                let extent = report.log.map(|log| (log.last_epoch.0, log.end.0, log.bytes));
+        let identity = match request.unusable.get(&found.path) {
+            Some(report) => {
+                let extent = report.log.as_ref().map(|log| (log.last_epoch.0, log.end.0, log.bytes));
                 json!([extent, report.reached.map(|offset| offset.0)])
             }
-            Err(_) => json!(real_path(&found.path).display().to_string()),
+            None => json!(real_path(&found.path).display().to_string()),
         };
         hashes.insert(XxHash64::oneshot(0, identity.to_string().as_bytes()));
     }

@@ -1,6 +1,6 @@
 //! What the caller wants to restore, and the copies that it has.
 
-use super::copy::{LogCopy, read_directory, voted_epoch};
+use super::copy::{LogCopy, read_for_node, voted_epoch};
 use super::dirs::RestoreDirs;
 use super::error::{CopyError, RestoreError};
 use super::quorum::QuorumKind;
@@ -98,6 +98,9 @@ pub struct RestoreRequest {
     pub(super) broker_ends: BTreeMap<i32, (Epoch, Offset)>,
     /// The judgements of the directories that have lost the end of their log, or all of it.
     pub(super) lost: Vec<NodeReport>,
+    /// The judgements of the copies that could be read but cannot be used, by their paths.
+    #[cfg(feature = "image")]
+    pub(super) unusable: BTreeMap<PathBuf, NodeReport>,
 }
 
 impl RestoreRequest {
@@ -111,13 +114,13 @@ impl RestoreRequest {
         from: &[PathBuf],
         machine_name: String,
     ) -> Result<RestoreRequest, RestoreError> {
-        let (mut copies, mut lost) = (Vec::new(), Vec::new());
+        let (mut copies, mut judgements) = (Vec::new(), Judgements::default());
         let own = config.metadata_dir();
         let mut voted = voted_epoch(disk, own).await?;
         if !from.iter().any(|path| path == own)
             && disk.stat(&own.join(names::META_PROPERTIES)).await?.is_some()
         {
-            match read(disk, own, &mut lost).await {
+            match judgements.read(disk, &config, own).await {
                 Err(CopyError::NoLog { .. } | CopyError::Empty { .. }) => {}
                 copy => copies.push(FoundCopy { path: own.to_path_buf(), copy }),
             }
@@ -126,7 +129,7 @@ impl RestoreRequest {
             if path.starts_with(RestoreDirs::new(own).stage) {
                 return Err(RestoreError::Unfinished { dir: path.clone() });
             }
-            copies.push(FoundCopy { path: path.clone(), copy: read(disk, path, &mut lost).await });
+            copies.push(FoundCopy { path: path.clone(), copy: judgements.read(disk, &config, path).await });
             voted = voted.max(voted_epoch(disk, path).await?);
         }
         Ok(RestoreRequest {
@@ -158,7 +161,9 @@ impl RestoreRequest {
             program: None,
             #[cfg(feature = "image")]
             broker_ends: BTreeMap::new(),
-            lost,
+            lost: judgements.lost,
+            #[cfg(feature = "image")]
+            unusable: judgements.unusable,
         })
     }
 
@@ -194,12 +199,31 @@ impl RestoreRequest {
     }
 }
 
-async fn read(disk: &dyn Disk, path: &Path, lost: &mut Vec<NodeReport>) -> Result<LogCopy, CopyError> {
-    let directory = read_directory(disk, path).await?;
-    let copy = LogCopy::of(disk, path, &directory).await;
-    let mut report = directory.report;
-    let copy_reached = copy.as_ref().ok().and_then(|copy| copy.lost_end);
-    report.reached = report.reached.max(copy_reached);
-    lost.extend(report.lost_end().is_some().then_some(report));
-    copy
+/// What a request keeps of the directories, beside its copies.
+#[derive(Default)]
+struct Judgements {
+    lost: Vec<NodeReport>,
+    unusable: BTreeMap<PathBuf, NodeReport>,
+}
+
+impl Judgements {
+    async fn read(
+        &mut self,
+        disk: &dyn Disk,
+        config: &NodeConfig,
+        path: &Path,
+    ) -> Result<LogCopy, CopyError> {
+        let directory = read_for_node(disk, config, path).await?;
+        let copy = LogCopy::of(disk, path, &directory).await;
+
+        let mut report = directory.report;
+        match &copy {
+            Ok(copy) => report.reached = report.reached.max(copy.lost_end),
+            Err(_) => {
+                self.unusable.insert(path.to_path_buf(), report.clone());
+            }
+        }
+        self.lost.extend(report.lost_end().is_some().then_some(report));
+        copy
+    }
 }

@@ -149,10 +149,10 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         decision.missing = choice::missing(disk, &decision.chosen, &self.state, &compared).await?;
         decision.add_doubts_about_end(request);
 
-        let may_begin_again = request.older_copy.is_some();
+        let accepts_loss = request.older_copy.is_some();
         decision
             .doubts
-            .extend(choice::unknown_partitions(disk, request, &decision.chosen, may_begin_again).await?);
+            .extend(choice::unknown_partitions(disk, request, &decision.chosen, accepts_loss).await?);
 
         let numbers = self.new_numbers(&decision.chosen)?;
         let directory_id = self.directory_id(false).await?;

@@ -1,7 +1,7 @@
 //! The directories of the partitions in a log directory, and the topic that each belongs to.
 
 use crate::recover::found::small_file;
-use kraftlog_codecs::names::{self, PartitionDir, PartitionDirState};
+use kraftlog_codecs::names::{self, PartitionDir};
 use kraftlog_codecs::partition_metadata::PartitionMetadata;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::disk::list_through_links;
@@ -55,14 +55,14 @@ pub async fn partition_names(disk: &dyn Disk, log_dir: &Path) -> Result<Vec<Stri
 }
 
 /// The partitions that have a topic id and were not set aside, each with that id and its number. What cannot be read proves nothing,
-/// and is left out.
+/// and is left out. A `*-future` directory counts: after the loss of a disk, it can be the only one with the records.
 pub(super) async fn partitions_in_use(disk: &dyn Disk, log_dirs: &[PathBuf]) -> Vec<(Uuid, i32, PathBuf)> {
     let mut found = Vec::new();
     for dir in log_dirs {
         for name in partition_names(disk, dir).await.unwrap_or_default() {
             let path = dir.join(&name);
-            if let Some(PartitionDir { partition, state: PartitionDirState::Live, .. }) =
-                PartitionDir::parse(&name)
+            if let Some(PartitionDir { partition, state, .. }) = PartitionDir::parse(&name)
+                && !state.is_set_aside()
                 && let Ok(TopicId::Known(id)) = TopicId::read(disk, &path).await
             {
                 found.push((id, partition, path));

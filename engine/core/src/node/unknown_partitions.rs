@@ -50,7 +50,8 @@ fn in_sequence(earlier: Outcome, later: Outcome) -> Outcome {
 pub struct UnknownPartitions {
     /// Without it, the replicas are not compared.
     node: Option<NodeId>,
-    partitions: BTreeMap<Key, (Outcome, PathBuf)>,
+    /// A partition has two directories while it moves to another log directory.
+    partitions: BTreeMap<Key, (Outcome, Vec<PathBuf>)>,
     /// The outcomes of the open transaction alone.
     transaction: Option<BTreeMap<Key, Outcome>>,
     /// True after the record of a partition in a version that this build cannot read.
@@ -62,17 +63,24 @@ impl UnknownPartitions {
     pub async fn in_dirs(disk: &dyn Disk, log_dirs: &[PathBuf], node: Option<NodeId>) -> UnknownPartitions {
         let mut partitions = BTreeMap::new();
         for (topic, number, path) in partitions_in_use(disk, log_dirs).await {
-            partitions.entry((topic, number)).or_insert((Some(Lack::Topic), path));
+            let (_, paths) = partitions.entry((topic, number)).or_insert((Some(Lack::Topic), Vec::new()));
+            paths.push(path);
         }
         UnknownPartitions { node, partitions, ..UnknownPartitions::default() }
     }
 
-    /// Each of them, with the id of its topic. They are sorted by that id.
+    /// Each of their directories, with the id of its topic. They are sorted by that id.
     fn iter(&self) -> impl Iterator<Item = (Uuid, Lack, &Path)> {
         self.partitions
             .iter()
-            .filter_map(|((topic, _), (outcome, path))| Some((*topic, (*outcome)?, path.as_path())))
+            .filter_map(|((topic, _), (outcome, paths))| Some((*topic, (*outcome)?, paths)))
             .filter(|(_, lack, _)| *lack == Lack::Topic || !self.compares_only_topics)
+            .flat_map(|(topic, lack, paths)| paths.iter().map(move |path| (topic, lack, path.as_path())))
+    }
+
+    /// What the records lack of each directory.
+    pub fn lacks(&self) -> impl Iterator<Item = Lack> {
+        self.iter().map(|(_, lack, _)| lack)
     }
 
     /// Sorted by what the records lack, and then by path.
@@ -122,7 +130,7 @@ impl UnknownPartitions {
     }
 
     /// Forgets the open transaction. To be called before records that do not follow the last one.
-    pub(crate) fn abort_transaction(&mut self) {
+    pub fn abort_transaction(&mut self) {
         self.transaction = None;
     }
 
@@ -178,7 +186,7 @@ mod tests {
     }
 
     fn outcome_of(records: &[&MetadataRecord<'_>]) -> Outcome {
-        let partitions = BTreeMap::from([((id(), 0), (Some(Lack::Topic), PathBuf::new()))]);
+        let partitions = BTreeMap::from([((id(), 0), (Some(Lack::Topic), vec![PathBuf::new()]))]);
         let mut unknown = UnknownPartitions { partitions, ..UnknownPartitions::default() };
 
         records.iter().for_each(|record| unknown.apply(record));

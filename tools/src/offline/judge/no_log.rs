@@ -4,8 +4,8 @@ use crate::offline::finding::Finding;
 use crate::offline::kind::{Kind, Remedy, Verdict};
 use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
-use kraftlog_core::internal::{JOIN_JOURNAL, partition_names};
-use kraftlog_core::node::ProcessRole;
+use kraftlog_core::internal::{JOIN_JOURNAL, UnknownPartitions, partition_names};
+use kraftlog_core::node::{NodeConfig, ProcessRole};
 use kraftlog_io::{Disk, EntryKind, IoError};
 use std::path::Path;
 
@@ -16,8 +16,13 @@ pub(super) async fn check(job: Job<'_>, report: &mut NodeReport) -> Result<(), I
     if has_records || is_explained || job.place.is_log_only || report.cluster_id.is_none() {
         return Ok(());
     }
-    let has_partitions = has_partitions(job.disk, &job.place.home).await?;
-    let found = if has_partitions { "no records, but partitions of topics beside it" } else { "no records" };
+    let has_partitions =
+        has_partitions(job.disk, &job.place.home).await? || is_alone_with_partitions(job, report).await;
+    let found = if has_partitions {
+        "no records, but partitions of topics in the log directories"
+    } else {
+        "no records"
+    };
     let note = Finding::new(Kind::NotChecked, &job.place.part_dir, "a metadata log", found);
     // Without the configuration, this may be a directory that has only the partitions of topics. A broker only keeps a copy of the log.
     let config = job.place.config.as_ref().filter(|config| config.has_role(ProcessRole::Controller));
@@ -31,10 +36,7 @@ pub(super) async fn check(job: Job<'_>, report: &mut NodeReport) -> Result<(), I
         return Ok(());
     };
     let lost = Finding::new(Kind::LostRecords, note.path, note.expected, note.found);
-    let has_others = [report.voters.len(), config.static_voters().len(), config.bootstrap_servers().len()]
-        .iter()
-        .any(|count| *count > 1);
-    report.add(if has_others {
+    report.add(if has_others(config, report) {
         let remedy = Remedy::Advice(
             "start the node only while the other voters have a leader; it then fetches the log again",
         );
@@ -43,6 +45,34 @@ pub(super) async fn check(job: Job<'_>, report: &mut NodeReport) -> Result<(), I
         Finding { remedy: Remedy::Restore, ..lost }
     });
     Ok(())
+}
+
+fn has_others(config: &NodeConfig, report: &NodeReport) -> bool {
+    [report.voters.len(), config.static_voters().len(), config.bootstrap_servers().len()]
+        .iter()
+        .any(|count| *count > 1)
+}
+
+/// True for a controller that can get its log from no other one, and that uses a partition in any log directory. Any other node may
+/// have a new disk for its metadata.
+async fn is_alone_with_partitions(job: Job<'_>, report: &NodeReport) -> bool {
+    let is_alone = |config: &NodeConfig| {
+        config.has_role(ProcessRole::Controller) && !has_others(config, report) && asks_only_itself(config)
+    };
+
+    job.place.config.as_ref().is_some_and(is_alone)
+        && UnknownPartitions::in_dirs(job.disk, &report.compared_dirs, None).await.missing_topics() > 0
+}
+
+/// True if all bootstrap servers are addresses of this node.
+pub(crate) fn asks_only_itself(config: &NodeConfig) -> bool {
+    config.bootstrap_servers().iter().all(|server| {
+        let mut own = config.controller_listeners().iter();
+        own.any(|at| {
+            server.replace(['[', ']'], "")
+                == format!("{}:{}", at.host.as_deref().unwrap_or("localhost"), at.port)
+        })
+    })
 }
 
 /// True if a broker has partitions in the directory.

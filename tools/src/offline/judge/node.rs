@@ -1,6 +1,6 @@
 //! The order of the checks of one node.
 
-use super::partitions::check_partitions;
+use super::partitions::{check_partitions, compared_dirs};
 use super::records::Records;
 use super::segments::Log;
 use super::snapshots::Snapshots;
@@ -64,6 +64,7 @@ pub(crate) fn read(job: Job<'_>) -> BoxFuture<'_, Result<(NodeReport, Details), 
         let mut details = Details::default();
         let has_log = place.has_log(disk).await?;
         identity::check(job, has_log, &mut report).await?;
+        report.compared_dirs = compared_dirs(job, &report).await;
         if has_log {
             let mut config = place.config.as_ref().map(NodeConfig::log_config).unwrap_or_default();
             config.cluster_id = report.cluster_id.clone();
@@ -173,7 +174,6 @@ async fn check_log(
     }
     report.add_all(log.records.unfinished_migration());
     report.add_all(log.records.no_metadata_version());
-    check_partitions(&log.records.unknown_partitions, report);
     #[cfg(feature = "image")]
     if job.options.deep {
         super::deep::check(job, &log, replacement, report).await?;
@@ -183,6 +183,8 @@ async fn check_log(
     } else {
         offer_start_at_snapshot(&log, report);
     }
+    // Only now is it known which damage can hide records.
+    check_partitions(&log.records.unknown_partitions, report);
     Ok(Details {
         unusable: None,
         cannot_continue,
@@ -204,9 +206,7 @@ async fn read_files(
     found: &LogFiles,
     report: &mut NodeReport,
 ) -> Result<(Log, Snapshots), IoError> {
-    // Beside a running node, partitions come and go.
-    let dirs = if job.options.live || job.place.is_log_only { &[][..] } else { &job.place.dirs };
-    let partitions = UnknownPartitions::in_dirs(job.disk, dirs, report.node_id).await;
+    let partitions = UnknownPartitions::in_dirs(job.disk, &report.compared_dirs, report.node_id).await;
     let of_snapshots = Records::new(report, partitions.clone());
     let read_snapshots = || snapshots::read_all(job, found, of_snapshots.clone());
     let both = job.options.two_threads.then(|| {

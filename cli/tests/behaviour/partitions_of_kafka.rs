@@ -1,0 +1,139 @@
+//! Kafka was broker and only voter. Its log in `d` does not fit the partitions in `d` and `e`.
+
+use super::check_start_table::prepared;
+use super::repair::printed_command;
+use super::support::{Place, Ran};
+
+const NEW_PARTITION: &str = "second_dir; cp -r d/orders-0 e/orders-1";
+const LOST_MOVE_BACK: &str = "second_dir; mv d/orders-0 e; move_orders_to 2";
+
+fn run(place: &Place, line: &str) -> Ran {
+    place.run(&Vec::from_iter(line.split(' ').chain(["-c", "c"])))
+}
+
+fn shows_loss(place: &Place, command: &str) -> bool {
+    let ran = run(place, command);
+    ran.out.contains("LostRecords") || ran.err.contains("LostRecords")
+}
+
+#[test]
+fn harmless_damage_hides_no_partition() {
+    for damage in ["damage $OLDER 120", "damage $ZERO 120", "shorten $OLDER 30", ": >$OLDER", "rm $M/*index"]
+    {
+        for loss in [NEW_PARTITION, LOST_MOVE_BACK] {
+            let place = prepared(&format!("{loss}; {damage}"));
+            run(&place, "check-start").expect(1, "e/orders-");
+        }
+    }
+}
+
+#[test]
+fn an_open_transaction_in_an_older_snapshot_is_no_loss() {
+    let place = prepared("NEWEST=$ZERO epoch=0 add_to_snapshot $BEGIN; snapshot_at_end; clean");
+    assert!(!shows_loss(&place, "verify"));
+}
+
+#[test]
+fn the_partitions_of_another_node_or_cluster_show_no_loss() {
+    for (change, is_lost) in [("s/^#.*//", true), ("s/node.id=1/node.id=2/", false), ("s/=Q3/=Q4/", false)] {
+        let place = prepared(&format!("{NEW_PARTITION}; edit e/meta.properties '{change}'"));
+        assert_eq!(shows_loss(&place, "info"), is_lost, "{change}");
+    }
+}
+
+#[test]
+fn a_new_metadata_disk_is_a_loss_only_if_no_other_controller_can_have_the_log() {
+    for (commands, is_lost) in [
+        (":", true),
+        ("dynamic", true),
+        ("dynamic; with controller.quorum.bootstrap.servers=$X", false),
+        ("with controller.quorum.voters=1@$C,2@$X", false),
+        ("mv e/orders-0 e/orders-0.$(printf %032d 1)-stray", false),
+    ] {
+        let place = prepared(&format!("second_dir; mv d/orders-0 e; rm -r $M; {commands}"));
+        assert_eq!(shows_loss(&place, "verify"), is_lost, "{commands}");
+    }
+}
+
+#[test]
+fn no_copy_of_the_same_log_is_restored_unless_the_operator_accepts_the_loss() {
+    for loss in [NEW_PARTITION, LOST_MOVE_BACK] {
+        for vote in [":", "rm $M/quorum-state"] {
+            let place = prepared(&format!("{loss}; {vote}; cp -r d backup"));
+
+            for from in ["", " --from backup", " --from d/__cluster_metadata-0"] {
+                run(&place, &format!("restore --yes{from}")).expect(5, "--older-copy");
+            }
+            run(&place, "restore --older-copy backup --yes").expect(0, "");
+            run(&place, "check-start").expect(1, "restore again with surveys");
+        }
+    }
+}
+
+#[test]
+fn a_restore_with_a_survey_adds_the_partition_also_after_one_without() {
+    for is_second in [false, true] {
+        let place = prepared(NEW_PARTITION);
+        if is_second {
+            run(&place, "restore --older-copy d --yes").expect(0, "");
+        }
+
+        place.write("survey.json", run(&place, "info --partitions --output json").out);
+        let plan = run(&place, "restore --older-copy d --from survey.json").expect(0, "").out;
+        let words = Vec::from_iter(plan.split_whitespace()).join(" ");
+        assert!(words.contains("This describes the log before the surveys add their partitions"), "{plan}");
+
+        for step in [" --plan ", "sed -i"] {
+            place.shell(&printed_command(&plan, step)).expect(0, "");
+        }
+        run(&place, "check-start").expect(0, "would start");
+        assert!(place.path("e/orders-1").exists());
+    }
+}
+
+/// Kafka 4.4.0 creates an empty partition here, and the other broker sets the one with the records aside.
+#[test]
+fn a_lost_move_to_another_broker_is_refused_and_the_advice_finds_the_newer_log() {
+    let place = prepared(
+        "append $REGISTER_BROKER; cp -r d older; move_orders_to 2; mv d broker; mv older d; rm -r d/orders-0
+        edit broker/meta.properties s/node.id=1/node.id=2/; edit broker/meta.properties /directory.id/d",
+    );
+
+    run(&place, "check-start").expect(1, "kraftlog verify -c CONFIG DIR");
+    run(&place, "verify broker").expect(1, "kraftlog restore -c CONFIG --from DIR");
+    run(&place, "verify broker --live").expect(0, "");
+    run(&place, "restore --from broker --yes").expect(0, "");
+
+    run(&place, "verify broker").expect(0, "");
+    run(&place, "check-start").expect(0, "would start");
+}
+
+#[test]
+fn a_missing_partition_is_a_warning_after_a_restore_and_with_other_voters() {
+    let with_other_voter = "with controller.quorum.voters=1@$C,2@$X; rm $M/quorum-state";
+
+    for commands in [r#""$KRAFTLOG_BIN" restore -c c --yes; dynamic"#, with_other_voter] {
+        let place = prepared(&format!("append $REGISTER_BROKER; rm -r d/orders-0; {commands}"));
+        run(&place, "check-start").expect(0, "Warning: no log directory has 1 partition");
+    }
+}
+
+/// The newer directory is the one that Kafka has created while `d` was missing.
+#[test]
+fn the_advice_for_a_partition_that_exists_twice_keeps_its_records() {
+    let place = prepared("second_dir; cp -r d/orders-0 e; : >e/orders-0/00000000000000000000.log");
+    run(&place, "check-start").expect(1, "compare the sizes of their *.log files");
+
+    place.shell(r#"mv "$(dirname "$(ls -S ./*/orders-0/*.log | tail -1)")" kept"#).expect(0, "");
+    run(&place, "check-start").expect(0, "would start");
+    assert!(!place.read("d/orders-0/00000000000000000000.log").is_empty());
+}
+
+#[cfg(feature = "backup")]
+#[test]
+fn the_advice_of_a_refused_backup_shows_the_partition() {
+    let place = prepared("cp -r d/orders-0 d/orders-1");
+    let refusal = run(&place, "backup --to store").expect(5, "");
+
+    place.shell(refusal.err.split_once("see what helps: ").unwrap().1).expect(1, "orders-1");
+}
