@@ -159,9 +159,13 @@ fn replace_log_by_snapshot(quorum: &Quorum) {
 
 /// Appends the last record of the history.
 fn move_back(quorum: &Quorum) {
+    append(quorum, history().pop().unwrap());
+}
+
+fn append(quorum: &Quorum, record: Vec<u8>) {
     let member = quorum.start(1);
     let leadership = lead(&member, &[]);
-    let ticket = member.unchecked_log().append_records(leadership.epoch(), history().pop()).unwrap();
+    let ticket = member.unchecked_log().append_records(leadership.epoch(), [record]).unwrap();
     block_on(ticket.durable()).unwrap();
     stop(member);
 }
@@ -371,4 +375,47 @@ fn a_move_back_after_the_newest_snapshot_explains_the_partition() {
     let ran = quorum.place.run(&["verify", "-c", "c1"]).expect(0, "");
     assert!(!ran.out.contains("LostRecords"), "{}", ran.out);
     assert_eq!(refused_partition(&quorum), None);
+}
+
+#[test]
+fn another_log_may_be_ahead_of_a_running_voter() {
+    let quorum = node_with_copies();
+    go_back_to(&quorum, 2);
+    let verify = ["verify", "--live", "-c", "c1", "copy15"];
+
+    let member = quorum.start(1);
+    quorum.place.run(&verify).expect(0, "");
+    stop(member);
+    quorum.place.run(&verify).expect(1, "LostRecords");
+}
+
+#[test]
+fn one_of_several_replicas_may_have_moved_if_its_disk_is_still_there() {
+    let quorum = node_with_copies();
+    go_back_to(&quorum, 1);
+    let disk_id = Uuid::from_halves(9, 1);
+    let replicas = ArrayBuf::of([1, 2]).unwrap();
+    let directories = ArrayBuf::of([disk_id, Uuid::from_halves(9, 2)]).unwrap();
+    let (replicas, directories) = (replicas.array(), directories.array());
+    append(&quorum, encode(3, RegisterBrokerRecord { broker_id: 2, ..Default::default() }));
+    let partition = PartitionRecord {
+        topic_id: topic_id("a"),
+        partition_id: 0,
+        replicas,
+        isr: replicas,
+        directories,
+        ..Default::default()
+    };
+    append(&quorum, encode(1, partition));
+
+    let place = &quorum.place;
+    place
+        .shell("sed -i 's/roles=/&broker,/; s|^listeners=|&PLAINTEXT://ctrl-1.example:9092,|' c1")
+        .expect(0, "");
+    place.run(&["check-start", "-c", "c1"]).expect(0, "would start");
+
+    place
+        .shell(&format!("sed -i 's/^directory.id=.*/directory.id={disk_id}/' d1/meta.properties"))
+        .expect(0, "");
+    place.run(&["check-start", "-c", "c1"]).expect(1, "assigns to this node, such as a-0");
 }

@@ -6,6 +6,7 @@ use super::support::{Place, Ran};
 
 const NEW_PARTITION: &str = "second_dir; cp -r d/orders-0 e/orders-1";
 const LOST_MOVE_BACK: &str = "second_dir; mv d/orders-0 e; move_orders_to 2";
+const AS_BROKER: &str = "edit broker/meta.properties 's/node.id=1/node.id=2/; /directory.id/d'";
 
 fn run(place: &Place, line: &str) -> Ran {
     place.run(&Vec::from_iter(line.split(' ').chain(["-c", "c"])))
@@ -94,14 +95,18 @@ fn a_restore_with_a_survey_adds_the_partition_also_after_one_without() {
 /// Kafka 4.4.0 creates an empty partition here, and the other broker sets the one with the records aside.
 #[test]
 fn a_lost_move_to_another_broker_is_refused_and_the_advice_finds_the_newer_log() {
-    let place = prepared(
-        "append $REGISTER_BROKER; cp -r d older; move_orders_to 2; mv d broker; mv older d; rm -r d/orders-0
-        edit broker/meta.properties s/node.id=1/node.id=2/; edit broker/meta.properties /directory.id/d",
-    );
+    let place = prepared(&format!(
+        "append $REGISTER_BROKER; cp -r d older; move_orders_to 2; mv d broker; mv older d; rm -r d/orders-0; {AS_BROKER}"
+    ));
 
     run(&place, "check-start").expect(1, "kraftlog verify -c CONFIG DIR");
     run(&place, "verify broker").expect(1, "kraftlog restore -c CONFIG --from DIR");
-    run(&place, "verify broker --live").expect(0, "");
+    run(&place, "verify broker --live").expect(1, "LostRecords");
+
+    place.shell("cp -r d backup").expect(0, "");
+    for restore in ["restore --yes", "restore --from backup --yes"] {
+        run(&place, restore).expect(5, "add its metadata directory with --from");
+    }
     run(&place, "restore --from broker --yes").expect(0, "");
 
     run(&place, "verify broker").expect(0, "");
@@ -112,10 +117,29 @@ fn a_lost_move_to_another_broker_is_refused_and_the_advice_finds_the_newer_log()
 fn a_missing_partition_is_a_warning_after_a_restore_and_with_other_voters() {
     let with_other_voter = "with controller.quorum.voters=1@$C,2@$X; rm $M/quorum-state";
 
-    for commands in [r#""$KRAFTLOG_BIN" restore -c c --yes; dynamic"#, with_other_voter] {
+    for commands in [r#""$KRAFTLOG_BIN" restore -c c --older-copy d --yes; dynamic"#, with_other_voter] {
         let place = prepared(&format!("append $REGISTER_BROKER; rm -r d/orders-0; {commands}"));
         run(&place, "check-start").expect(0, "Warning: no log directory has 1 partition");
     }
+}
+
+#[test]
+fn an_equal_log_of_a_broker_shows_that_no_move_is_lost() {
+    let place = prepared(&format!("append $REGISTER_BROKER; rm -r d/orders-0; cp -r d broker; {AS_BROKER}"));
+    run(&place, "verify broker").expect(0, "agree");
+    run(&place, "restore --from broker").expect(0, "");
+
+    place.shell("rm -r broker/__cluster_metadata-0").expect(0, "");
+    assert!(!run(&place, "verify broker").out.contains("agree"));
+}
+
+#[test]
+fn the_refusal_of_a_restore_has_the_steps_for_a_real_move() {
+    let place = prepared(LOST_MOVE_BACK);
+    run(&place, "restore").expect(5, "move their directories out of the log directories");
+
+    place.shell("mv e/orders-0 kept").expect(0, "");
+    run(&place, "restore --yes").expect(0, "");
 }
 
 /// The newer directory is the one that Kafka has created while `d` was missing.

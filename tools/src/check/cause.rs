@@ -113,7 +113,7 @@ pub enum Cause {
     #[error("{} says that this voter may have forgotten votes or records; Kafka ignores that file, and can elect a leader that lacks committed records; start Kafka here only while the other voters have a leader", path.display())]
     NewVoter { path: PathBuf },
     /// As `PartitionsMissing`, whose name it has, but on an only voter with other brokers.
-    #[error("no log directory has {count} partition(s) whose only replica is this node, such as {}; Kafka starts without their records; check log.dirs and the mounted disks. The log may also be an older copy that lacks their move to another broker, which would then rename them to *-stray. So stop a broker that was running when this node stopped, and run `kraftlog verify -c CONFIG DIR` with the configuration of this node and the metadata directory of that broker. If it fails, follow its advice. If it passes, and these partitions are new or their disk is lost, start the node despite this problem", first.escape_debug())]
+    #[error("no log directory has {count} partition(s) that the metadata log assigns to this node, such as {}; Kafka starts without their records; check log.dirs and the mounted disks. The log may also be an older copy that lacks their move to another broker, which would then rename them to *-stray. So stop another broker that was running when this node stopped, and run `kraftlog verify -c CONFIG DIR` with the configuration of this node and the metadata directory of that broker. If it fails, follow its advice. Only if it passes and says that the two logs agree, and if you know why these partitions are missing, start the node despite this problem", first.escape_debug())]
     #[non_exhaustive]
     PartitionsMissingOrMoved { first: String, count: usize },
 }

@@ -105,7 +105,7 @@ impl StartCheck {
             self.not_checked.push(NotChecked::Logs);
         }
         if config.has_role(ProcessRole::Broker) {
-            topics::check(disk, config, &self.offline, log.as_ref(), findings).await;
+            topics::check(disk, config, self.found.ensemble(), &self.offline, log.as_ref(), findings).await;
             self.not_checked.push(NotChecked::TopicData);
         }
         if let Ok(directory) = &directory {

@@ -5,11 +5,12 @@ use super::finding::{Effect, Finding};
 use super::log::LogFacts;
 use super::{access, partition_files};
 use crate::offline::judge::kafka_files::{DamagedOffsets, damaged_offsets, is_reserved_dir};
+use crate::offline::missing_replicas::MissingReplicas;
 use kraftlog_codecs::epochs;
 use kraftlog_codecs::names::{self, Name, PartitionDir, PartitionDirState};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::internal::{TopicId, small_file};
-use kraftlog_core::node::{NodeConfig, OfflineDir, ProcessRole};
+use kraftlog_core::node::{Ensemble, NodeConfig, OfflineDir, ProcessRole};
 use kraftlog_io::{Disk, EntryKind, IoError};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -26,6 +27,7 @@ struct Walk<'a> {
 pub(super) async fn check(
     disk: &dyn Disk,
     config: &NodeConfig,
+    ensemble: &Ensemble,
     offline: &[OfflineDir],
     log: Option<&LogFacts>,
     findings: &mut Vec<Finding>,
@@ -41,7 +43,7 @@ pub(super) async fn check(
         }
     }
     if let Some(log) = log {
-        let (lost, missing) = (walk.lost_topics(config, log), walk.missing_partitions(config, log));
+        let (lost, missing) = (walk.lost_topics(config, log), walk.missing_partitions(config, ensemble, log));
         findings.extend(lost.into_iter().chain(missing.filter(|_| is_complete)));
     }
 }
@@ -119,21 +121,25 @@ impl Walk<'_> {
         config.has_role(ProcessRole::Controller).then(|| Finding::both(effect, cause))
     }
 
-    /// Usually a warning: a node that stopped just after the creation of a topic has not created its directories yet. But an older log
-    /// of an only voter takes a partition away from the broker to which it was moved. The plan of a restore has warned of that.
-    fn missing_partitions(&self, config: &NodeConfig, log: &LogFacts) -> Option<Finding> {
-        let all = log.content.image().topics().iter().flat_map(|topic| {
-            let only_here = topic.partitions().filter(|one| one.replicas.iter().eq([config.node_id().0]));
-            only_here.map(|one| format!("{}-{}", topic.name(), one.id))
-        });
-        let missing: Vec<String> = all.filter(|name| !self.partitions.contains_key(name)).collect();
-        let (count, first) = (missing.len(), missing.into_iter().min()?);
+    /// Only a warning, unless a move may be lost. A restore has accepted that risk.
+    fn missing_partitions(
+        &self,
+        config: &NodeConfig,
+        ensemble: &Ensemble,
+        log: &LogFacts,
+    ) -> Option<Finding> {
+        let exists = |name: &str| self.partitions.contains_key(name);
+        let MissingReplicas { only_here, maybe_moved } =
+            MissingReplicas::find(log.content.image(), config.node_id(), ensemble, exists);
 
-        let has_other_brokers = log.content.image().brokers().keys().any(|id| *id != config.node_id().0);
-        Some(if log.is_only_voter(config.node_id()) && has_other_brokers && !log.ends_with_restore {
-            Finding::kafka(Effect::Unsafe, Cause::PartitionsMissingOrMoved { count, first })
-        } else {
-            Finding::kafka(Effect::Warning, Cause::PartitionsMissing { count, first })
-        })
+        if log.is_only_voter(config.node_id())
+            && !log.ends_with_restore
+            && let Some(first) = maybe_moved.iter().min()
+        {
+            let cause = Cause::PartitionsMissingOrMoved { count: maybe_moved.len(), first: first.clone() };
+            return Some(Finding::kafka(Effect::Unsafe, cause));
+        }
+        let cause = Cause::PartitionsMissing { count: only_here.len(), first: only_here.into_iter().min()? };
+        Some(Finding::kafka(Effect::Warning, cause))
     }
 }

@@ -41,7 +41,7 @@ pub(crate) enum Fix {
 }
 
 impl Finding {
-    pub(super) fn new(
+    pub(crate) fn new(
         kind: Kind,
         path: impl Into<PathBuf>,
         expected: impl fmt::Display,

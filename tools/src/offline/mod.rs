@@ -48,6 +48,8 @@ mod kind;
 #[cfg(feature = "loader")]
 pub(crate) mod load;
 pub(crate) mod log_map;
+#[cfg(feature = "image")]
+pub(crate) mod missing_replicas;
 mod older_voter;
 pub(crate) mod place;
 pub(crate) mod progress;

@@ -94,8 +94,6 @@ async fn once(
     let comparisons = compare::all(disk, &mut nodes, progress).await?;
 
     let mut report = Report { nodes, comparisons };
-    if !options.live {
-        older_voter::check(places, &mut report);
-    }
+    older_voter::check(disk, places, &mut report);
     Ok(report)
 }

@@ -12,12 +12,10 @@ use super::error::RestoreError;
 use super::missing::Missing;
 use super::request::{CopyPosition, RestoreRequest};
 use super::state::RestoredState;
-use crate::offline::judge::partitions::lost_partitions;
 use crate::offline::truncation::SelfElections;
-use crate::offline::{Comparison, EpochStart, Finding, History, NodeReport, Relation, relation};
+use crate::offline::{Comparison, EpochStart, History, NodeReport, Relation, relation};
 use kraftlog_codecs::epochs::EpochEntry;
 use kraftlog_core::Offset;
-use kraftlog_core::internal::UnknownPartitions;
 use kraftlog_io::Disk;
 use std::cmp::Reverse;
 
@@ -233,49 +231,6 @@ fn had_other_records(reached: Option<Offset>, epochs: &[EpochEntry], chosen: &Lo
     };
 
     reached > Some(chosen.end) || has_later_epoch || chosen.report.history.starts.iter().any(begins_elsewhere)
-}
-
-/// The partitions of this node that the chosen copy does not assign to it. Some may have been deleted or moved while the node was stopped.
-///
-/// Unless `accepts_loss`, two copies are refused: one that has none of their topics, because it probably began again, and one that cannot
-/// help an only voter.
-pub(super) async fn unknown_partitions(
-    disk: &dyn Disk,
-    request: &RestoreRequest,
-    chosen: &LogCopy,
-    accepts_loss: bool,
-) -> Result<Option<Finding>, RestoreError> {
-    let mut unknown =
-        UnknownPartitions::in_dirs(disk, &request.config.all_dirs(), Some(request.config.node_id())).await;
-    let all = unknown.missing_topics();
-    if all > 0 {
-        chosen.chain.records(disk, |_, record| unknown.apply(&record)).await?;
-    }
-
-    let is_refused =
-        !accepts_loss && (unknown.missing_topics() == all || adds_nothing_for_only_voter(request, chosen));
-    // A note lists the same partitions in another form, so `found` can differ.
-    let is_in_report =
-        |finding: &Finding| chosen.report.doubts().any(|doubt| doubt.expected == finding.expected);
-    match lost_partitions(&unknown, &chosen.report) {
-        Some(finding) if is_refused => Err(RestoreError::Unsound {
-            dir: chosen.path.clone(),
-            finding: Box::new(finding),
-            lacks_records: true,
-        }),
-        finding => Ok(finding.filter(|finding| !is_in_report(finding))),
-    }
-}
-
-/// True if this node is the only voter, and the copy is its own log or no newer. False after a restore, which has accepted the loss.
-fn adds_nothing_for_only_voter(request: &RestoreRequest, chosen: &LogCopy) -> bool {
-    request.own_copy().is_some_and(|own| {
-        // Without its vote, the files of a static voter do not name the voters.
-        let is_only_voter = own.report.is_only_voter()
-            || (own.report.voters.is_empty() && request.config.static_voters().len() == 1);
-
-        is_only_voter && own.unused_restore().is_none() && chosen.last_change() <= own.last_change()
-    })
 }
 
 /// Refuses if another machine has a newer copy, or if the owner of the newest one still follows a leader.

@@ -100,6 +100,7 @@ mod missing;
 #[cfg(feature = "image")]
 mod not_understood;
 mod old_files;
+mod own_partitions;
 mod plan;
 mod planner;
 mod quorum;

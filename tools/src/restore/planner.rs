@@ -13,7 +13,7 @@ use super::state::RestoredState;
 use super::target::{check_other_dirs, target};
 use super::{choice, install};
 use crate::offline::judge::no_log::has_partitions;
-use crate::offline::judge::partitions::is_doubtful_move;
+use crate::offline::judge::partitions::doubtful_move;
 use crate::offline::progress::OnProgress;
 use crate::offline::{Finding, Place, Remedy, Target};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
@@ -34,7 +34,7 @@ pub(super) struct Planner<'a, R> {
     /// The identity in the metadata directory, if that belongs to this node already.
     own: Option<MetaProperties>,
     /// All log directories of the node.
-    ensemble: Ensemble,
+    pub(super) ensemble: Ensemble,
 }
 
 /// The state that a way has decided to restore.
@@ -233,7 +233,7 @@ pub(super) fn refuse_needless(request: &RestoreRequest) -> Result<(), RestoreErr
     let Some(own) = request.own_copy() else { return Ok(()) };
     let dir = request.config.metadata_dir().to_path_buf();
 
-    let doubtful_move = own.report.notes.iter().find(|note| is_doubtful_move(note));
+    let doubtful_move = doubtful_move(&own.report);
     let needs_work =
         |finding: &&Finding| !matches!(finding.remedy, Remedy::Advice(_)) && !finding.is_left_by_repair();
     Err(match own.report.findings.iter().find(needs_work).or(doubtful_move) {

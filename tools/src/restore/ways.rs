@@ -13,6 +13,7 @@ use super::fitting::Fitting;
 use super::later::Later;
 #[cfg(feature = "image")]
 use super::not_understood::refuse_incomplete_state;
+use super::own_partitions;
 use super::plan::RestorePlan;
 use super::planner::{Decision, Numbers, Planner, refuse_needless, refuse_needless_for_only_voter};
 use super::quorum::QuorumKind;
@@ -138,6 +139,12 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
 
         let cluster_id = self.cluster_id(&copy)?;
         let replayed = self.state.replay(disk, &copy).await?;
+
+        let accepts_loss = request.older_copy.is_some();
+        #[cfg(feature = "image")]
+        if !accepts_loss && let Some(image) = self.state.image() {
+            own_partitions::refuse_missing_replicas(disk, request, &self.ensemble, &copy, image).await?;
+        }
         if is_restored {
             refuse_needless(request)?;
         } else if self.is_only_voter(&copy) {
@@ -149,10 +156,9 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         decision.missing = choice::missing(disk, &decision.chosen, &self.state, &compared).await?;
         decision.add_doubts_about_end(request);
 
-        let accepts_loss = request.older_copy.is_some();
         decision
             .doubts
-            .extend(choice::unknown_partitions(disk, request, &decision.chosen, accepts_loss).await?);
+            .extend(own_partitions::unknown_partitions(disk, request, &decision.chosen, accepts_loss).await?);
 
         let numbers = self.new_numbers(&decision.chosen)?;
         let directory_id = self.directory_id(false).await?;
@@ -179,7 +185,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         self.refuse_unusable(&decision).await?;
         decision.missing = static_join::own_loss(disk, request, restored, &self.state).await?;
         decision.add_doubts_about_end(request);
-        decision.doubts.extend(choice::unknown_partitions(disk, request, restored, true).await?);
+        decision.doubts.extend(own_partitions::unknown_partitions(disk, request, restored, true).await?);
 
         let numbers = Numbers { epoch: restored.last_epoch, next_producer_id: restored.next_producer_id };
         let directory_id = self.directory_id(false).await?;

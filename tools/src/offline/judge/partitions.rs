@@ -15,8 +15,8 @@ use std::path::{Path, PathBuf};
 
 const NAMES_MAX: usize = 10;
 
-const AFTER_RESTORE: &str = "the restored copy lacks these partitions, and a start renames them to *-stray. To keep them in the cluster, restore again with surveys. To start without them, move their directories out of the log directories, and keep them";
-const MAY_HAVE_MOVED: &str = "the log may be an older copy, and a start renames these partitions to *-stray. First stop a broker that was running when this node stopped, and run `kraftlog verify -c CONFIG DIR` with the configuration of this node and the metadata directory of that broker. If it fails, follow its advice. Only if it passes, and these partitions were moved to other brokers, move their directories out of the log directories, and keep them";
+const AFTER_RESTORE: &str = "the restored log does not assign these partitions to this node, and a start renames them to *-stray. To keep them in the cluster, restore again with surveys and with the newest copy, which a broker may have. To start without them, move their directories out of the log directories, and keep them";
+const MAY_HAVE_MOVED: &str = "the log may be an older copy, and a start renames these partitions to *-stray. First stop another broker that was running when this node stopped, and run `kraftlog verify -c CONFIG DIR` with the configuration of this node and the metadata directory of that broker. If it fails, follow its advice. Only if it passes and says that the two logs agree, and if these partitions were moved to other brokers, move their directories out of the log directories, and keep them";
 
 /// Leaves out a disk of another node or cluster. Beside a running node, partitions come and go, so none is compared.
 pub(super) async fn compared_dirs(job: Job<'_>, report: &NodeReport) -> Vec<PathBuf> {
@@ -118,9 +118,9 @@ fn advice_of_note(unknown: &UnknownPartitions, report: &NodeReport) -> Option<&'
     unknown.lacks().all(may_have_moved).then_some(MAY_HAVE_MOVED)
 }
 
-/// True for the note about partitions that were either moved away, or whose move to this node the log has lost.
-pub(crate) fn is_doubtful_move(note: &Finding) -> bool {
-    note.remedy == Remedy::Advice(MAY_HAVE_MOVED)
+/// The note for partitions that were either moved away, or whose move to this node the log has lost.
+pub(crate) fn doubtful_move(report: &NodeReport) -> Option<&Finding> {
+    report.notes.iter().find(|note| note.remedy == Remedy::Advice(MAY_HAVE_MOVED))
 }
 
 /// True for both notes. The files may be sound, but a start loses the partitions that the note names.
