@@ -419,3 +419,14 @@ fn one_of_several_replicas_may_have_moved_if_its_disk_is_still_there() {
         .expect(0, "");
     place.run(&["check-start", "-c", "c1"]).expect(1, "assigns to this node, such as a-0");
 }
+
+#[test]
+fn a_deletion_before_the_newest_snapshot_does_not_stop_a_restore() {
+    let quorum = node_with_copies();
+    append(&quorum, encode(0, RemoveTopicRecord { topic_id: topic_id("b"), ..Default::default() }));
+    write_snapshot(&quorum);
+    add_partition(&quorum, "a-0");
+    add_partition(&quorum, "b-0");
+
+    quorum.place.run(&["restore", "-c", "c1"]).expect(0, "");
+}

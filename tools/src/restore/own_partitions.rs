@@ -34,8 +34,13 @@ pub(super) async fn unknown_partitions(
         chosen.chain.records(disk, |_, record| unknown.apply(&record)).await?;
     }
 
-    let is_refused =
-        !accepts_loss && (unknown.missing_topics() == all || adds_nothing_for_only_voter(request, chosen));
+    // The judgement of an only voter has also seen the deletions before the newest snapshot.
+    let is_explained = request
+        .own_copy()
+        .is_some_and(|own| own.report.is_only_voter() && own.report.doubts().next().is_none());
+    let cannot_help = !is_explained && adds_nothing_for_only_voter(request, chosen);
+    let is_refused = !accepts_loss && (unknown.missing_topics() == all || cannot_help);
+
     // A note lists the same partitions in another form, so `found` can differ.
     let is_in_report =
         |finding: &Finding| chosen.report.doubts().any(|doubt| doubt.expected == finding.expected);
