@@ -8,6 +8,7 @@ use super::said::Said;
 use super::statements::{LOSES_NOTHING, Report, Statements, blames_log, list};
 use super::steps::Step;
 use super::truth::{Role, has_static_voters};
+use std::fs;
 
 const STEPS_MAX: usize = 40;
 const RESULT_CONFIG: &str = "result.properties";
@@ -267,7 +268,10 @@ impl Follower<'_, '_> {
         if !step.has("-c") && !result.others.contains_key(META) {
             return;
         }
-        let check_start = self.round.json(&["check-start", "-c", &config]);
+        let mut check_start = self.round.json(&["check-start", "-c", &config]);
+        if step.is_restore && done.out.contains("LostRecords") {
+            check_start = without_named_partitions(self.round, home, check_start);
+        }
         self.round.forbid(
             blames_log(&check_start),
             done,
@@ -296,4 +300,23 @@ impl Follower<'_, '_> {
             self.round.forbid(is_ignored, &again, "3: a second restore leaves out records that the copy had");
         }
     }
+}
+
+/// Follows the advice of `check-start` for partitions that a restore has left out, and runs it again. Then the partitions are put back.
+fn without_named_partitions(round: &mut Round<'_>, home: &str, check_start: Said) -> Said {
+    let mut texts = list(&check_start.json["problems"]).iter().filter_map(|problem| problem["text"].as_str());
+    let Some(advice) = texts.find(|text| text.contains("To start without them, move their directories"))
+    else {
+        return check_start;
+    };
+
+    let prefix = format!("{}/", round.path(home));
+    let words = advice.split_once(", found ").unwrap().1.split([' ', ',', ';']);
+    let moves =
+        Vec::from_iter(words.filter_map(|path| Some((path, round.path(path.strip_prefix(&prefix)?)))));
+
+    moves.iter().for_each(|(inside, outside)| fs::rename(inside, outside).unwrap());
+    let again = round.json(&["check-start", "-c", &round.path(RESULT_CONFIG)]);
+    moves.iter().for_each(|(inside, outside)| fs::rename(outside, inside).unwrap());
+    again
 }

@@ -55,6 +55,7 @@
 //!
 //! After exit code 0 with `--yes`, `verify --deep` says `sound`, `check-start` has no problem with a file of the log, a voter opens the
 //! result, and no batch is changed. A `restore` that has nothing to do may leave what a start corrects. `tests/start/rescued` starts Kafka on such results.
+//! If a restore has reported lost records, the partitions that `check-start` names are moved away for that check.
 //!
 //! # 5. Stores and archives
 //!
