@@ -34,6 +34,7 @@ mod history_unknown;
 mod identity_warnings;
 mod info;
 mod kafka_storage_texts;
+mod lost_moves;
 mod machine_limits;
 mod manual;
 #[cfg(feature = "backup")]

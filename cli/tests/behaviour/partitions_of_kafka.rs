@@ -8,7 +8,7 @@ const NEW_PARTITION: &str = "second_dir; cp -r d/orders-0 e/orders-1";
 const LOST_MOVE_BACK: &str = "second_dir; mv d/orders-0 e; move_orders_to 2";
 const AS_BROKER: &str = "edit broker/meta.properties 's/node.id=1/node.id=2/; /directory.id/d'";
 
-fn run(place: &Place, line: &str) -> Ran {
+pub(super) fn run(place: &Place, line: &str) -> Ran {
     place.run(&Vec::from_iter(line.split(' ').chain(["-c", "c"])))
 }
 
@@ -121,16 +121,6 @@ fn a_missing_partition_is_a_warning_after_a_restore_and_with_other_voters() {
         let place = prepared(&format!("append $REGISTER_BROKER; rm -r d/orders-0; {commands}"));
         run(&place, "check-start").expect(0, "Warning: no log directory has 1 partition");
     }
-}
-
-#[test]
-fn an_equal_log_of_a_broker_shows_that_no_move_is_lost() {
-    let place = prepared(&format!("append $REGISTER_BROKER; rm -r d/orders-0; cp -r d broker; {AS_BROKER}"));
-    run(&place, "verify broker").expect(0, "agree");
-    run(&place, "restore --from broker").expect(0, "");
-
-    place.shell("rm -r broker/__cluster_metadata-0").expect(0, "");
-    assert!(!run(&place, "verify broker").out.contains("agree"));
 }
 
 #[test]

@@ -112,8 +112,8 @@ pub enum Cause {
     OtherVoterAddress { configured: String, voters: Vec<String> },
     #[error("{} says that this voter may have forgotten votes or records; Kafka ignores that file, and can elect a leader that lacks committed records; start Kafka here only while the other voters have a leader", path.display())]
     NewVoter { path: PathBuf },
-    /// As `PartitionsMissing`, whose name it has, but on an only voter with other brokers.
-    #[error("no log directory has {count} partition(s) that the metadata log assigns to this node, such as {}; Kafka starts without their records; check log.dirs and the mounted disks. The log may also be an older copy that lacks their move to another broker, which would then rename them to *-stray. So stop another broker that was running when this node stopped, and run `kraftlog verify -c CONFIG DIR` with the configuration of this node and the metadata directory of that broker. If it fails, follow its advice. Only if it passes and says that the two logs agree, and if you know why these partitions are missing, start the node despite this problem", first.escape_debug())]
+    /// As `PartitionsMissing`, whose name it has, but on an only voter.
+    #[error("no log directory has {count} partition(s) that the metadata log assigns to this node, such as {}; Kafka starts without their records; check log.dirs and the mounted disks. The log may also be an older copy that lacks their move to another broker, which would then rename them to *-stray. So if the cluster has other brokers, stop one that was running when this node stopped, and run `kraftlog verify -c CONFIG DIR` with the configuration of this node and the metadata directory of that broker. If it fails, follow its advice. If it does not say that this broker confirms the end of the log, stop all brokers, and restore with surveys. Only with that confirmation, or without other brokers, and only if you know why these partitions are missing, start the node despite this problem", first.escape_debug())]
     #[non_exhaustive]
     PartitionsMissingOrMoved { first: String, count: usize },
 }

@@ -5,7 +5,7 @@ use super::finding::{Effect, Finding};
 use super::log::LogFacts;
 use super::{access, partition_files};
 use crate::offline::judge::kafka_files::{DamagedOffsets, damaged_offsets, is_reserved_dir};
-use crate::offline::missing_replicas::MissingReplicas;
+use crate::offline::missing_replicas::{BrokerDisks, MissingReplicas};
 use kraftlog_codecs::epochs;
 use kraftlog_codecs::names::{self, Name, PartitionDir, PartitionDirState};
 use kraftlog_codecs::uuid::Uuid;
@@ -35,17 +35,32 @@ pub(super) async fn check(
     let mut walk = Walk { disk, findings, partitions: BTreeMap::new() };
     let is_used =
         |dir: &&PathBuf| config.log_dirs().contains(dir) && offline.iter().all(|other| other.path != **dir);
-    let mut is_complete = offline.is_empty();
     for dir in config.all_dirs().iter().filter(is_used) {
         if let Err(error) = walk.log_dir(dir).await {
             walk.findings.push(Finding::kafka(Effect::Unsafe, error));
-            is_complete = false;
         }
     }
     if let Some(log) = log {
-        let (lost, missing) = (walk.lost_topics(config, log), walk.missing_partitions(config, ensemble, log));
-        findings.extend(lost.into_iter().chain(missing.filter(|_| is_complete)));
+        let lost = walk.lost_topics(config, log);
+        let disks = BrokerDisks::read(disk, config, ensemble, offline).await;
+        findings.extend(lost.into_iter().chain(missing_partitions(config, &disks, log)));
     }
+}
+
+/// Only a warning, unless a move may be lost. A restore has accepted that risk.
+fn missing_partitions(config: &NodeConfig, disks: &BrokerDisks, log: &LogFacts) -> Option<Finding> {
+    let is_only_voter = log.is_only_voter(config.node_id());
+    let MissingReplicas { only_here, maybe_moved } = disks.missing(log.content.image(), is_only_voter);
+
+    if is_only_voter
+        && !log.ends_with_restore
+        && let Some(first) = maybe_moved.iter().min()
+    {
+        let cause = Cause::PartitionsMissingOrMoved { count: maybe_moved.len(), first: first.clone() };
+        return Some(Finding::kafka(Effect::Unsafe, cause));
+    }
+    let cause = Cause::PartitionsMissing { count: only_here.len(), first: only_here.into_iter().min()? };
+    Some(Finding::kafka(Effect::Warning, cause))
 }
 
 impl Walk<'_> {
@@ -119,27 +134,5 @@ impl Walk<'_> {
         let cause = Cause::TopicsLost { first: lost.next()?.0.clone(), count: 1 + lost.count() };
         let effect = if log.is_only_voter(config.node_id()) { Effect::Unsafe } else { Effect::Warning };
         config.has_role(ProcessRole::Controller).then(|| Finding::both(effect, cause))
-    }
-
-    /// Only a warning, unless a move may be lost. A restore has accepted that risk.
-    fn missing_partitions(
-        &self,
-        config: &NodeConfig,
-        ensemble: &Ensemble,
-        log: &LogFacts,
-    ) -> Option<Finding> {
-        let exists = |name: &str| self.partitions.contains_key(name);
-        let MissingReplicas { only_here, maybe_moved } =
-            MissingReplicas::find(log.content.image(), config.node_id(), ensemble, exists);
-
-        if log.is_only_voter(config.node_id())
-            && !log.ends_with_restore
-            && let Some(first) = maybe_moved.iter().min()
-        {
-            let cause = Cause::PartitionsMissingOrMoved { count: maybe_moved.len(), first: first.clone() };
-            return Some(Finding::kafka(Effect::Unsafe, cause));
-        }
-        let cause = Cause::PartitionsMissing { count: only_here.len(), first: only_here.into_iter().min()? };
-        Some(Finding::kafka(Effect::Warning, cause))
     }
 }

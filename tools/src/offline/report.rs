@@ -75,12 +75,17 @@ pub struct NodeReport {
     pub reached: Option<Offset>,
     /// What another log is compared with.
     pub history: History,
+    /// For a stopped only voter with its configuration: another node whose sound log ends with the same record. If that node was following
+    /// this one until it stopped, this log is no older copy.
+    pub confirmed_by: Option<NodeId>,
     pub(crate) map: LogMap,
     pub(crate) part_dir: PathBuf,
     /// The snapshot from which a node starts replaces the log.
     pub(crate) is_replaced: bool,
     /// The log directories whose partitions can show a loss of this log.
     pub(super) compared_dirs: Vec<PathBuf>,
+    /// Its records do not explain a partition in these directories. That is a finding only on an only voter.
+    pub(crate) has_unknown_partitions: bool,
     /// The ids of its log directories.
     pub(super) directory_ids: Vec<Uuid>,
     /// The ids with which it has registered as a broker, and that none of these directories has.

@@ -5,6 +5,7 @@ use super::distance::{epoch_above, producer_id_above};
 use super::error::RestoreError;
 use super::fitting::Fitting;
 use super::missing::Missing;
+use super::own_partitions::OwnPartitions;
 use super::plan::RestorePlan;
 use super::quorum::{self, QuorumKind};
 use super::request::RestoreRequest;
@@ -34,7 +35,7 @@ pub(super) struct Planner<'a, R> {
     /// The identity in the metadata directory, if that belongs to this node already.
     own: Option<MetaProperties>,
     /// All log directories of the node.
-    pub(super) ensemble: Ensemble,
+    ensemble: Ensemble,
 }
 
 /// The state that a way has decided to restore.
@@ -124,6 +125,10 @@ impl<'a, R: FnMut() -> u64> Planner<'a, R> {
 
     pub(super) fn cluster_id(&self, copy: &LogCopy) -> Result<String, RestoreError> {
         cluster_id(self.request, copy, self.own.as_ref())
+    }
+
+    pub(super) fn own_partitions(&self) -> OwnPartitions<'_> {
+        OwnPartitions { disk: self.disk, request: self.request, ensemble: &self.ensemble }
     }
 
     /// True if the node can lead this log where it is, for example after a restore.

@@ -13,7 +13,6 @@ use super::fitting::Fitting;
 use super::later::Later;
 #[cfg(feature = "image")]
 use super::not_understood::refuse_incomplete_state;
-use super::own_partitions;
 use super::plan::RestorePlan;
 use super::planner::{Decision, Numbers, Planner, refuse_needless, refuse_needless_for_only_voter};
 use super::quorum::QuorumKind;
@@ -140,14 +139,14 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         let cluster_id = self.cluster_id(&copy)?;
         let replayed = self.state.replay(disk, &copy).await?;
 
-        let accepts_loss = request.older_copy.is_some();
-        #[cfg(feature = "image")]
-        if !accepts_loss && let Some(image) = self.state.image() {
-            own_partitions::refuse_missing_replicas(disk, request, &self.ensemble, &copy, image).await?;
-        }
+        // The restore that has written the log of this node has compared its partitions already.
+        let is_repeated = copy.path == request.config.metadata_dir() && copy.unused_restore().is_some();
+        let accepts_loss = request.older_copy.is_some() || is_repeated;
+        let partitions = self.own_partitions().compare(&copy, &self.state, accepts_loss).await;
+
         if is_restored {
             refuse_needless(request)?;
-        } else if self.is_only_voter(&copy) {
+        } else if self.is_only_voter(&copy) && partitions.is_ok() {
             refuse_needless_for_only_voter(request)?;
         }
 
@@ -155,10 +154,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         self.refuse_unusable(&decision).await?;
         decision.missing = choice::missing(disk, &decision.chosen, &self.state, &compared).await?;
         decision.add_doubts_about_end(request);
-
-        decision
-            .doubts
-            .extend(own_partitions::unknown_partitions(disk, request, &decision.chosen, accepts_loss).await?);
+        decision.doubts.extend(partitions?);
 
         let numbers = self.new_numbers(&decision.chosen)?;
         let directory_id = self.directory_id(false).await?;
@@ -185,11 +181,16 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         self.refuse_unusable(&decision).await?;
         decision.missing = static_join::own_loss(disk, request, restored, &self.state).await?;
         decision.add_doubts_about_end(request);
-        decision.doubts.extend(own_partitions::unknown_partitions(disk, request, restored, true).await?);
 
         let numbers = Numbers { epoch: restored.last_epoch, next_producer_id: restored.next_producer_id };
         let directory_id = self.directory_id(false).await?;
         self.fitting = Fitting::of_join(disk, request, restored, progress).await?;
+
+        // With a survey of this node, the fit has decided about its partitions.
+        if !self.fitting.has_broker() {
+            let accepts_loss = request.accept_loss || request.older_copy.is_some();
+            decision.doubts.extend(self.own_partitions().compare(restored, &self.state, accepts_loss).await?);
+        }
 
         let directory_id = self.fitting.new_directory_id().unwrap_or(directory_id);
         Ok(RestorePlan { is_join: true, ..self.finish(decision, numbers, directory_id)? })

@@ -105,7 +105,7 @@ pub(crate) struct RestoreArgs {
     /// On a broker: do what the restored log in --from says for it. On the other controllers of a static quorum: take that log, unchanged.
     #[arg(long, requires = "joined", conflicts_with_all = ["older_copy", "quorum"], help_heading = AFTERWARDS)]
     join: bool,
-    /// Join, although the log of this node is newer than the copy that was restored. What is lost is listed.
+    /// Join, although the log or the partitions of this node are newer than the copy that was restored. What is lost is listed.
     #[arg(long, hide_short_help = true, requires = "join", help_heading = AFTERWARDS)]
     pub(crate) accept_loss: bool,
     /// Take back the join of a broker that has not started since.

@@ -31,6 +31,8 @@ struct DirectoryView {
     node: NodeView,
     #[serde(flatten)]
     age: Option<AgeView>,
+    #[serde(rename = "confirmedBy", skip_serializing_if = "Option::is_none")]
+    confirmed_by: Option<i32>,
 }
 
 #[derive(Serialize)]
@@ -86,6 +88,7 @@ impl<'a> Logs<'a> {
                 .ages
                 .get(number)
                 .map(|age: &Age| AgeView { newest_record_ms: age.newest_ms, too_old: age.is_too_old }),
+            confirmed_by: node.confirmed_by.map(|id| id.0),
         };
 
         LogsView {
@@ -106,6 +109,12 @@ impl<'a> Logs<'a> {
                 for (name, topics) in names.iter().zip(&pair.own_topics) {
                     line(out, format_args!("  {}", topics_line(name, topics)))?;
                 }
+            }
+        }
+
+        for node in &self.report.nodes {
+            if let Some(id) = node.confirmed_by {
+                line(out, format_args!("Node {id} confirms the end of the log in {}.", node.path.display()))?;
             }
         }
 

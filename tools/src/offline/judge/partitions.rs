@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 const NAMES_MAX: usize = 10;
 
 const AFTER_RESTORE: &str = "the restored log does not assign these partitions to this node, and a start renames them to *-stray. To keep them in the cluster, restore again with surveys and with the newest copy, which a broker may have. To start without them, move their directories out of the log directories, and keep them";
-const MAY_HAVE_MOVED: &str = "the log may be an older copy, and a start renames these partitions to *-stray. First stop another broker that was running when this node stopped, and run `kraftlog verify -c CONFIG DIR` with the configuration of this node and the metadata directory of that broker. If it fails, follow its advice. Only if it passes and says that the two logs agree, and if these partitions were moved to other brokers, move their directories out of the log directories, and keep them";
+const MAY_HAVE_MOVED: &str = "the log may be an older copy, and a start renames these partitions to *-stray. First stop another broker that was running when this node stopped, and run `kraftlog verify -c CONFIG DIR` with the configuration of this node and the metadata directory of that broker. If it fails, follow its advice. Only if it says that this broker confirms the end of the log, and if these partitions were moved to other brokers, move their directories out of the log directories, and keep them. Otherwise stop all brokers, and restore with surveys";
 
 /// Leaves out a disk of another node or cluster. Beside a running node, partitions come and go, so none is compared.
 pub(super) async fn compared_dirs(job: Job<'_>, report: &NodeReport) -> Vec<PathBuf> {
@@ -90,6 +90,8 @@ fn all_paths(partitions: &[(Lack, &Path)]) -> String {
 
 /// Reports the unknown partitions of an only voter. Any other node can be ahead of its log, and gets the rest from the leader.
 pub(super) fn check_partitions(unknown: &UnknownPartitions, report: &mut NodeReport) {
+    report.has_unknown_partitions = unknown.lacks().next().is_some();
+
     // A record of an unknown type may create a topic. A level of a feature does not.
     let may_hide_records =
         |finding: &Finding| finding.kind == Kind::UnknownRecordType || !finding.is_left_by_repair();
