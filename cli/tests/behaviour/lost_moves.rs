@@ -2,6 +2,7 @@
 
 use super::check_start_table::prepared;
 use super::partitions_of_kafka::run;
+use super::repair::printed_command;
 use super::support::Place;
 
 /// Each step, and whether node 1 has the partition after it.
@@ -14,6 +15,7 @@ const HISTORY: [(&str, bool); 5] = [
 ];
 const LAST: usize = HISTORY.len() - 1;
 
+const LATER_EPOCH: &str = r"printf '0\n2\n0 0\n9 3\n' >d/orders-0/leader-epoch-checkpoint";
 const TWO_VOTERS: &str = "with controller.quorum.voters=1@$C,2@$X; rm $M/quorum-state";
 
 /// `backupN` is the directory of node 1 after step N, and `brokerN` has the same log for node 2.
@@ -25,6 +27,24 @@ fn cluster(commands: &str) -> Place {
         )
     });
     prepared(&format!("{commands}; cp -r d/orders-0 .; {}", String::from_iter(steps)))
+}
+
+/// Node 2 is a voter, too. `restoredN` is its directory after a restore from `brokerN`.
+fn static_cluster() -> Place {
+    let place = cluster(TWO_VOTERS);
+
+    for step in 0..=LAST {
+        let config = format!("sed 's/node.id=1/node.id=2/; s/dirs=d/dirs=restored{step}/' c >c2");
+        place.shell(&config).expect(0, "");
+        let from = format!("broker{step}");
+        place.run(&["restore", "-c", "c2", "--from", &from, "--quorum", "static", "--yes"]).expect(0, "");
+    }
+    place
+}
+
+/// The record of `t-0`, with replicas on nodes 1 and 2. Only `leader` is in sync. It names no disks.
+fn replicated(leader: i32) -> String {
+    format!("01030000000000${{id}}03000000010000000202{leader:08}0101{leader:08}{:016}00", 0)
 }
 
 /// Gives node 1 the partitions and the log of these steps.
@@ -39,7 +59,7 @@ fn set_node(place: &Place, partitions: usize, log: Option<usize>) {
     }
 }
 
-fn fits(log: usize, partitions: usize) -> bool {
+fn matches(log: usize, partitions: usize) -> bool {
     HISTORY[log].1 == HISTORY[partitions].1
 }
 
@@ -58,32 +78,27 @@ fn is_refused(place: &Place, command: &str) -> bool {
 }
 
 #[test]
-fn an_only_voter_is_restored_exactly_from_the_copies_that_fit_its_partitions() {
+fn an_only_voter_is_restored_exactly_from_the_copies_that_match_its_partitions() {
     for (disks, source) in [(":", "backup"), ("second_dir", "broker")] {
         let place = cluster(disks);
 
         for (partitions, log, copy) in combinations() {
             set_node(&place, partitions, log);
             let is_refused = is_refused(&place, &format!("restore --from {source}{copy}"));
-            assert_eq!(is_refused, !fits(copy, partitions), "{source}{copy}, {partitions}, {log:?}");
+            assert_eq!(is_refused, !matches(copy, partitions), "{source}{copy}, {partitions}, {log:?}");
         }
     }
 }
 
-/// Such a node can be down while its partitions change. Its own log then fits them.
+/// Such a node can be down while a replica is moved away from it. Its own log then matches its partitions.
 #[test]
-fn one_of_two_voters_is_restored_or_joins_only_if_the_copy_or_its_own_log_fits() {
-    let place = cluster(TWO_VOTERS);
-    for copy in 0..=LAST {
-        let config = format!("sed 's/node.id=1/node.id=2/; s/dirs=d/dirs=restored{copy}/' c >c2");
-        place.shell(&config).expect(0, "");
-        let from = format!("broker{copy}");
-        place.run(&["restore", "-c", "c2", "--from", &from, "--quorum", "static", "--yes"]).expect(0, "");
-    }
+fn one_of_two_voters_is_restored_or_joins_only_if_the_copy_or_its_own_log_matches() {
+    let place = static_cluster();
 
     for (partitions, log, copy) in combinations() {
         set_node(&place, partitions, log);
-        let may_lose = !fits(copy, partitions) && !log.is_some_and(|log| fits(log, partitions));
+        let may_have_moved_away = HISTORY[partitions].1 && log.is_some_and(|log| matches(log, partitions));
+        let may_lose = !matches(copy, partitions) && !may_have_moved_away;
 
         let join = format!("restore --join --from restored{copy}");
         for command in [&format!("restore --from broker{copy}"), &join] {
@@ -114,13 +129,13 @@ fn the_advice_of_a_refused_restore_takes_a_newer_log_or_names_the_loss() {
 }
 
 #[test]
-fn an_only_voter_starts_exactly_on_the_logs_that_fit_whatever_its_other_disk_does() {
+fn an_only_voter_starts_exactly_on_the_logs_that_match_whatever_its_other_disk_does() {
     for other_disk in [":", "second_dir", "second_dir; echo version=x >e/meta.properties"] {
         let place = cluster(other_disk);
 
         for (partitions, log, copy) in combinations().filter(|(_, log, copy)| *log == Some(*copy)) {
             set_node(&place, partitions, log);
-            let (code, text) = if fits(copy, partitions) { (0, "would start") } else { (1, "orders-0") };
+            let (code, text) = if matches(copy, partitions) { (0, "would start") } else { (1, "orders-0") };
             run(&place, "check-start").expect(code, text);
         }
     }
@@ -151,27 +166,152 @@ fn a_backup_that_was_copied_to_a_new_machine_neither_starts_nor_is_restored() {
     assert!(is_refused(&place, "restore"));
 }
 
-/// The second replica keeps the rule for an only replica out of this test.
 #[test]
-fn if_no_record_names_the_disk_a_missing_replica_counts_unless_a_disk_is_new() {
-    let replicas = "030000000100000002";
-    let partition = format!("01030000000000${{id}}{replicas}0200000001010100000001{:016}00", 0);
+fn if_no_record_names_the_disk_a_missing_replica_counts_unless_a_disk_is_new_or_offline() {
+    let used = "second_dir; cp d/recovery-point* e";
+    let offline = format!("{used}; echo version=x >e/meta.properties");
 
-    for (disks, code) in [(":", 1), ("second_dir", 0), ("second_dir; cp d/recovery-point* e", 1)] {
-        let place = prepared(&format!("append $TOPIC {partition}; {disks}"));
+    for (disks, code) in [(":", 1), ("second_dir", 0), (used, 1), (&offline, 0)] {
+        let place = prepared(&format!("append $TOPIC {}; {disks}", replicated(2)));
         run(&place, "check-start").expect(code, if code == 1 { "such as t-0" } else { "would start" });
     }
+}
+
+/// Kafka 4.4.0 lets the empty replica lead, and the other one then truncates its log to offset 0.
+#[test]
+fn no_advice_starts_a_node_whose_empty_replica_can_lead() {
+    let missing = format!("append $TOPIC {}", replicated(1));
+    let restore = r#"dynamic; "$KRAFTLOG_BIN" restore -c c --older-copy d --yes"#;
+
+    for commands in [":", restore] {
+        let ran =
+            run(&prepared(&format!("{missing}; {commands}")), "check-start").expect(1, "Do not start it");
+        assert!(!ran.out.contains("despite"), "{}", ran.out);
+    }
+
+    let place = prepared(&format!("{missing}; {TWO_VOTERS}; rm -r d/orders-0"));
+    run(&place, "check-start").expect(0, "only while other brokers lead").expect(0, "whose only replica");
+}
+
+#[test]
+fn the_advised_surveys_end_the_refusal_before_and_after_a_restore_without_them() {
+    for is_restored in [false, true] {
+        let place = prepared("three_runs; dynamic; rm -r d/last-0");
+        run(&place, "restore").expect(5, "survey each with");
+        if is_restored {
+            run(&place, "restore --older-copy d --yes").expect(0, "");
+            run(&place, "check-start").expect(1, "only if you accept their loss");
+        }
+
+        place.write("survey.json", run(&place, "info --partitions --output json").out);
+        run(&place, "restore --from survey.json --yes").expect(0, "");
+        run(&place, "check-start").expect(0, "would start");
+        run(&place, "restore").expect(0, "Nothing to restore");
+    }
+}
+
+#[test]
+fn a_replica_that_was_assigned_while_the_node_was_down_stops_nothing() {
+    let assigned = format!("cp -r d older; append $TOPIC {}; mv d newer; mv older d", replicated(2));
+    run(&prepared(&format!("rm $M/quorum-state; {assigned}")), "restore --from newer").expect(5, "t-0");
+
+    let place = prepared(&format!("{TWO_VOTERS}; {assigned}"));
+    let plan = run(&place, "restore --from newer").expect(0, "a directory for t-0").out;
+    for step in [" --plan ", "sed -i"] {
+        place.shell(&printed_command(&plan, step)).expect(0, "");
+    }
+    run(&place, "restore --from newer").expect(0, "Nothing to restore");
+    run(&place, "check-start").expect(0, "would start");
+}
+
+#[test]
+fn a_later_leader_epoch_shows_an_older_log_unless_the_broker_is_alone() {
+    let alone = prepared(LATER_EPOCH);
+    run(&alone, "check-start").expect(0, "would start");
+    assert!(!is_refused(&alone, "restore"));
+
+    let place = prepared(&format!("append $REGISTER_BROKER; {LATER_EPOCH}"));
+    run(&place, "check-start").expect(1, "the last leader epoch of orders-0");
+    assert!(is_refused(&place, "restore"));
+
+    let plan = run(&place, "restore --older-copy d --yes").expect(0, "").out;
+    place.shell(&printed_command(&plan, "sed -i")).expect(0, "");
+    run(&place, "check-start").expect(0, "the last leader epoch of orders-0");
+}
+
+#[test]
+fn a_log_that_has_lost_records_explains_no_partition() {
+    let place = static_cluster();
+
+    for loss in [LATER_EPOCH, "rm d/__cluster_metadata-0/*.log"] {
+        set_node(&place, 3, Some(1));
+        place.shell(loss).expect(0, "");
+        assert!(is_refused(&place, "restore --from broker2"), "{loss}");
+        assert!(is_refused(&place, "restore --join --from restored2"), "{loss}");
+    }
+}
+
+#[test]
+fn a_join_is_refused_if_a_file_proves_that_the_lost_log_was_longer() {
+    let place = static_cluster();
+    set_node(&place, 3, Some(3));
+    let loss = "cd d/__cluster_metadata-0 && rm *.log && mv *47.snapshot 00000000000000000050.snapshot";
+    place.shell(loss).expect(0, "");
+
+    run(&place, "restore --join --from restored1").expect(5, "add --accept-loss");
+    run(&place, "restore --join --from restored1 --accept-loss").expect(0, "");
+    run(&place, "restore --join --from restored3").expect(0, "");
+}
+
+/// The same happens if a disk was not mounted during the restore.
+#[test]
+fn a_restored_log_that_was_copied_by_hand_is_compared() {
+    let place = static_cluster();
+
+    for (partitions, copy) in [(3, 2), (4, 3)] {
+        set_node(&place, partitions, None);
+        place.shell(&format!("cp -r restored{copy}/__cluster_metadata-0 d")).expect(0, "");
+
+        run(&place, "check-start").expect(1, "orders-0");
+        assert!(is_refused(&place, &format!("restore --join --from restored{copy}")));
+        assert!(is_refused(&place, "restore --quorum static"));
+    }
+}
+
+#[test]
+fn no_missing_id_and_no_unknown_record_hides_a_partition_from_a_restore() {
+    for (before, after) in [
+        ("append 017f0000", "rm -r d/orders-0"),
+        ("move_orders_to 2", "rm d/orders-0/partition.metadata"),
+        ("second_dir", "rm -r d/orders-0; edit d/meta.properties /directory.id/d"),
+        ("second_dir", "cp d/recovery-point* e; with log.dirs=e"),
+    ] {
+        let place = prepared(&format!("{before}; cp -r d backup; rm -r backup/orders-0 $M; {after}"));
+        assert!(is_refused(&place, "restore --from backup"), "{before}; {after}");
+    }
+}
+
+#[test]
+fn the_directory_of_a_deleted_topic_does_not_hide_a_missing_partition_with_its_name() {
+    let deleted = "append $TOPIC $REMOVE";
+    let its_id = "edit d/orders-0/partition.metadata 's/topic_id.*/topic_id: EREREREREREREREREREREQ/'";
+    run(&prepared(&format!("{deleted}; {its_id}")), "check-start")
+        .expect(1, "no log directory has 1 partition");
 }
 
 #[test]
 fn only_another_node_with_the_same_end_confirms_the_log() {
     let place = cluster(":");
     set_node(&place, LAST, Some(1));
-    let others = "for dir in empty foreign; do cp -r broker1 $dir; done; rm -r empty/__cluster_metadata-0
-        sed -i s/=Q3/=Q4/ foreign/meta.properties; cp -r d/__cluster_metadata-0 nameless";
+    let others = r#"set -e; M=__cluster_metadata-0
+        for dir in empty foreign link later-vote has-partition; do cp -r broker1 $dir; done
+        rm -r empty/$M link/$M; ln -s ../d/$M link; cp -r d/$M nameless; cp -r orders-0 has-partition
+        sed -i s/=Q3/=Q4/ foreign/meta.properties; sed -i 's/Epoch":1/Epoch":5/' later-vote/$M/quorum-state"#;
     place.shell(others).expect(0, "");
 
-    for dirs in ["d", "backup1", "empty", "foreign", "nameless", "broker0", "broker2", "broker1 backup2"] {
+    let no_other_log = ["d", "backup1", "empty", "foreign", "nameless", "link"];
+    let other_end = ["broker0", "broker2", "broker1 backup2", "later-vote", "has-partition"];
+    for dirs in no_other_log.into_iter().chain(other_end) {
         let ran = run(&place, &format!("verify {dirs}"));
         assert!(ran.code <= 1 && !ran.out.contains("confirms"), "{dirs}: {}{}", ran.out, ran.err);
     }
@@ -180,4 +320,15 @@ fn only_another_node_with_the_same_end_confirms_the_log() {
     let json = run(&place, "verify broker1 --output json").out;
     let report: serde_json::Value = serde_json::from_str(&json).unwrap();
     assert_eq!(report["directories"][0]["confirmedBy"], 2, "{json}");
+}
+
+#[cfg(feature = "backup")]
+#[test]
+fn the_backup_of_a_broker_confirms_nothing() {
+    let place = cluster(":");
+    set_node(&place, LAST, Some(1));
+    place.run(&["backup", "broker1", "--to", "store"]).expect(0, "");
+
+    let ran = run(&place, "verify store").expect(0, "agree");
+    assert!(!ran.out.contains("confirms"), "{}", ran.out);
 }

@@ -114,16 +114,6 @@ fn a_lost_move_to_another_broker_is_refused_and_the_advice_finds_the_newer_log()
 }
 
 #[test]
-fn a_missing_partition_is_a_warning_after_a_restore_and_with_other_voters() {
-    let with_other_voter = "with controller.quorum.voters=1@$C,2@$X; rm $M/quorum-state";
-
-    for commands in [r#""$KRAFTLOG_BIN" restore -c c --older-copy d --yes; dynamic"#, with_other_voter] {
-        let place = prepared(&format!("append $REGISTER_BROKER; rm -r d/orders-0; {commands}"));
-        run(&place, "check-start").expect(0, "Warning: no log directory has 1 partition");
-    }
-}
-
-#[test]
 fn the_refusal_of_a_restore_has_the_steps_for_a_real_move() {
     let place = prepared(LOST_MOVE_BACK);
     run(&place, "restore").expect(5, "move their directories out of the log directories");

@@ -11,6 +11,7 @@ use kraftlog_core::{Epoch, ErrorKind, Offset, OpenError};
 use kraftlog_io::{IoError, LockError};
 use std::path::PathBuf;
 
+const WITH_SURVEYS: &str = "stop all brokers, survey each with `kraftlog info -c CONFIG --partitions --output json`, and give these files to `kraftlog restore` with --from";
 const FROM_A_COPY: &str = "get the metadata log from another node or a backup (`kraftlog repair` shows how); if the quorum is lost, use `kraftlog restore`";
 
 /// What a check has found. The message names the place and the next step.
@@ -113,9 +114,21 @@ pub enum Cause {
     #[error("{} says that this voter may have forgotten votes or records; Kafka ignores that file, and can elect a leader that lacks committed records; start Kafka here only while the other voters have a leader", path.display())]
     NewVoter { path: PathBuf },
     /// As `PartitionsMissing`, whose name it has, but on an only voter.
-    #[error("no log directory has {count} partition(s) that the metadata log assigns to this node, such as {}; Kafka starts without their records; check log.dirs and the mounted disks. The log may also be an older copy that lacks their move to another broker, which would then rename them to *-stray. So if the cluster has other brokers, stop one that was running when this node stopped, and run `kraftlog verify -c CONFIG DIR` with the configuration of this node and the metadata directory of that broker. If it fails, follow its advice. If it does not say that this broker confirms the end of the log, stop all brokers, and restore with surveys. Only with that confirmation, or without other brokers, and only if you know why these partitions are missing, start the node despite this problem", first.escape_debug())]
+    #[error("no log directory has {count} partition(s) that the metadata log assigns to this node, such as {}; Kafka starts without their records; check log.dirs and the mounted disks, and take a failed disk out of log.dirs. The log may also be an older copy that lacks their move to another broker, which would then rename them to *-stray. So if the cluster has other brokers, stop one that was running when this node stopped, and run `kraftlog verify -c CONFIG DIR` with the configuration of this node and the metadata directory of that broker. If it fails, follow its advice. If it does not say that this broker confirms the end of the log, {WITH_SURVEYS}. Start the node despite this problem only if you know why these partitions are missing. If there are other brokers, you also need that confirmation", first.escape_debug())]
     #[non_exhaustive]
     PartitionsMissingOrMoved { first: String, count: usize },
+    /// The same, after a restore without surveys.
+    #[error("no log directory has {count} partition(s) that the restored log assigns only to this node, such as {}; Kafka starts without their records; check log.dirs and the mounted disks. If another broker has these partitions, it would rename them to *-stray. To keep them, {WITH_SURVEYS}. Start the node despite this problem only if you accept their loss", first.escape_debug())]
+    #[non_exhaustive]
+    PartitionsMissingAfterRestore { first: String, count: usize },
+    /// The same, if the partition `first` has other replicas.
+    #[error("no log directory has {count} partition(s) that the metadata log assigns to this node, such as {}; this node can become its leader without any record, and the other replicas then remove theirs. Do not start it. Check log.dirs and the mounted disks. If they are right, {WITH_SURVEYS}", first.escape_debug())]
+    #[non_exhaustive]
+    EmptyReplicaMayLead { first: String, count: usize },
+    /// As `EmptyReplicaMayLead`, on a node whose log need not be the newest one.
+    #[error("no log directory has some replicas that were in sync, such as {}; if this node becomes their leader, the other replicas remove their records; check log.dirs and the mounted disks, and start it only while other brokers lead all partitions that it lacks", first.escape_debug())]
+    #[non_exhaustive]
+    ReplicaNeedsLeader { first: String },
 }
 
 fn way_out_of(fault: &RecordFault, is_redundant: bool) -> &'static str {
@@ -194,7 +207,11 @@ impl Cause {
             Cause::OffsetsDamaged { .. } => "OffsetsDamaged",
             Cause::TopicIdLost { .. } => "TopicIdLost",
             Cause::TopicsLost { .. } => "TopicsLost",
-            Cause::PartitionsMissing { .. } | Cause::PartitionsMissingOrMoved { .. } => "PartitionsMissing",
+            Cause::PartitionsMissing { .. }
+            | Cause::PartitionsMissingOrMoved { .. }
+            | Cause::PartitionsMissingAfterRestore { .. }
+            | Cause::EmptyReplicaMayLead { .. }
+            | Cause::ReplicaNeedsLeader { .. } => "PartitionsMissing",
             Cause::LoopbackVoter(_) => "LoopbackVoter",
             Cause::DoubledIdentity(_) => "DoubledIdentity",
         }

@@ -4,8 +4,9 @@ use super::cause::Cause;
 use super::finding::{Effect, Finding};
 use super::judgement::{Judged, lost_end, unreadable};
 use super::{access, bootstrap, partition_files, snapshots};
-use crate::offline::Directory;
 use crate::offline::content::Content;
+use crate::offline::{Directory, NodeReport};
+use crate::restore::reach::ends_with_fit;
 use kraftlog_codecs::names;
 use kraftlog_codecs::quorum::QuorumState;
 use kraftlog_core::inspect::{OpenPlan, OpenRefusal, would_open};
@@ -23,8 +24,29 @@ pub(super) struct LogFacts {
     pub(super) vote: Option<QuorumState>,
     pub(super) new_voter_mark: Option<PathBuf>,
     pub(super) end: Offset,
-    pub(super) ends_with_restore: bool,
+    pub(super) last_writer: LastWriter,
     pub(super) content: Content,
+}
+
+/// Who has written the last record of a log.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum LastWriter {
+    Leader,
+    Restore,
+    /// A restore with surveys. It has decided about each partition.
+    Fit,
+}
+
+impl LastWriter {
+    async fn of(disk: &dyn Disk, log: &NodeReport) -> LastWriter {
+        if ends_with_fit(disk, log).await {
+            LastWriter::Fit
+        } else if log.history.ends_with_restore() {
+            LastWriter::Restore
+        } else {
+            LastWriter::Leader
+        }
+    }
 }
 
 impl LogFacts {
@@ -71,7 +93,7 @@ async fn read(
             vote: None,
             new_voter_mark: None,
             end: Offset::ZERO,
-            ends_with_restore: false,
+            last_writer: LastWriter::Leader,
             content: Content::default(),
         });
     }
@@ -112,7 +134,7 @@ async fn read(
         vote: plan.files.vote().cloned(),
         new_voter_mark: plan.files.new_voter_mark(),
         end: plan.end(),
-        ends_with_restore: directory.report.history.ends_with_restore(),
+        last_writer: LastWriter::of(disk, &directory.report).await,
         voters: plan.voters,
     })
 }

@@ -32,6 +32,7 @@ mod log;
 mod partition_files;
 mod quorum;
 mod relations;
+mod replicas;
 mod settings;
 mod snapshots;
 mod start;

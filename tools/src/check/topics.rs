@@ -3,9 +3,9 @@
 use super::cause::Cause;
 use super::finding::{Effect, Finding};
 use super::log::LogFacts;
-use super::{access, partition_files};
+use super::{access, partition_files, replicas};
+use crate::offline::broker_disks::{BrokerDisks, FILE_BYTES_MAX};
 use crate::offline::judge::kafka_files::{DamagedOffsets, damaged_offsets, is_reserved_dir};
-use crate::offline::missing_replicas::{BrokerDisks, MissingReplicas};
 use kraftlog_codecs::epochs;
 use kraftlog_codecs::names::{self, Name, PartitionDir, PartitionDirState};
 use kraftlog_codecs::uuid::Uuid;
@@ -14,8 +14,6 @@ use kraftlog_core::node::{Ensemble, NodeConfig, OfflineDir, ProcessRole};
 use kraftlog_io::{Disk, EntryKind, IoError};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-
-const FILE_BYTES_MAX: usize = 64 << 20;
 
 struct Walk<'a> {
     disk: &'a dyn Disk,
@@ -43,24 +41,9 @@ pub(super) async fn check(
     if let Some(log) = log {
         let lost = walk.lost_topics(config, log);
         let disks = BrokerDisks::read(disk, config, ensemble, offline).await;
-        findings.extend(lost.into_iter().chain(missing_partitions(config, &disks, log)));
+        findings.extend(lost);
+        replicas::check(config, &disks, log, findings);
     }
-}
-
-/// Only a warning, unless a move may be lost. A restore has accepted that risk.
-fn missing_partitions(config: &NodeConfig, disks: &BrokerDisks, log: &LogFacts) -> Option<Finding> {
-    let is_only_voter = log.is_only_voter(config.node_id());
-    let MissingReplicas { only_here, maybe_moved } = disks.missing(log.content.image(), is_only_voter);
-
-    if is_only_voter
-        && !log.ends_with_restore
-        && let Some(first) = maybe_moved.iter().min()
-    {
-        let cause = Cause::PartitionsMissingOrMoved { count: maybe_moved.len(), first: first.clone() };
-        return Some(Finding::kafka(Effect::Unsafe, cause));
-    }
-    let cause = Cause::PartitionsMissing { count: only_here.len(), first: only_here.into_iter().min()? };
-    Some(Finding::kafka(Effect::Warning, cause))
 }
 
 impl Walk<'_> {

@@ -33,6 +33,8 @@
 #![cfg_attr(not(feature = "image"), allow(dead_code, reason = "some parts are only for verify and repair"))]
 
 mod age;
+#[cfg(feature = "image")]
+pub(crate) mod broker_disks;
 pub(crate) mod chain;
 #[cfg(feature = "loader")]
 mod changes;
@@ -48,8 +50,6 @@ mod kind;
 #[cfg(feature = "loader")]
 pub(crate) mod load;
 pub(crate) mod log_map;
-#[cfg(feature = "image")]
-pub(crate) mod missing_replicas;
 mod older_voter;
 pub(crate) mod place;
 pub(crate) mod progress;

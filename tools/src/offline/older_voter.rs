@@ -1,10 +1,11 @@
-//! An only voter has written every record of its cluster. So if another log is newer, the voter has lost records.
+//! An only voter has written every record of its cluster. So if another log is newer, the voter has lost records. The log of a
+//! node that has followed it up to the same record confirms its end.
 //!
 //! This needs the configuration of the voter. A directory without one may be a backup, which can be older.
 
 use super::finding::Finding;
 use super::kind::{Kind, Remedy, Verdict};
-use super::place::Place;
+use super::place::{Place, real_path};
 use super::report::{NodeReport, Report};
 use kraftlog_core::NodeId;
 use kraftlog_io::Disk;
@@ -42,13 +43,25 @@ fn loss(report: &Report, voter: &NodeReport) -> Option<Finding> {
     Some(Finding { remedy: RESTORE_FROM_IT, ..finding })
 }
 
-/// A backup of the voter proves nothing, and neither does a node that has stopped earlier.
+/// Another node whose log has the same end, and whose other files know of nothing later.
 fn witness(report: &Report, voter: &NodeReport) -> Option<NodeId> {
     if report.verdict() != Verdict::Sound || report.newest()?.position() != voter.position() {
         return None;
     }
 
-    let same_end = report.nodes.iter().filter(|node| node.position() == voter.position());
-    let complete = same_end.filter(|node| node.reached.is_none());
-    complete.filter_map(|node| node.node_id).find(|id| Some(*id) != voter.node_id)
+    let known_epoch = voter.voted_epoch.max(voter.position().map(|(epoch, _)| epoch));
+    let knows_more = |node: &NodeReport| {
+        node.reached.is_some() || node.has_unknown_partitions || node.voted_epoch > known_epoch
+    };
+    let others = || report.nodes.iter().filter(|node| node.node_id != voter.node_id);
+    if others().any(knows_more) {
+        return None;
+    }
+
+    // A disk can show the archive of a backup as a directory. That has no path on this machine.
+    let has_own_files =
+        |node: &NodeReport| node.part_dir.canonicalize().is_ok_and(|dir| dir != real_path(&voter.part_dir));
+    others()
+        .filter(|node| node.position() == voter.position() && has_own_files(node))
+        .find_map(|node| node.node_id)
 }

@@ -84,8 +84,10 @@ pub struct NodeReport {
     pub(crate) is_replaced: bool,
     /// The log directories whose partitions can show a loss of this log.
     pub(super) compared_dirs: Vec<PathBuf>,
-    /// Its records do not explain a partition in these directories. That is a finding only on an only voter.
+    /// Its records do not explain a partition in these directories. That is not always a finding.
     pub(crate) has_unknown_partitions: bool,
+    /// The epoch in its `quorum-state`.
+    pub(crate) voted_epoch: Option<Epoch>,
     /// The ids of its log directories.
     pub(super) directory_ids: Vec<Uuid>,
     /// The ids with which it has registered as a broker, and that none of these directories has.

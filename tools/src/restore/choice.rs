@@ -13,7 +13,7 @@ use super::missing::Missing;
 use super::request::{CopyPosition, RestoreRequest};
 use super::state::RestoredState;
 use crate::offline::truncation::SelfElections;
-use crate::offline::{Comparison, EpochStart, Finding, History, NodeReport, Relation, relation};
+use crate::offline::{Comparison, EpochStart, History, NodeReport, Relation, relation};
 use kraftlog_codecs::epochs::EpochEntry;
 use kraftlog_core::Offset;
 use kraftlog_io::Disk;
@@ -198,16 +198,14 @@ fn refuse_lost_elsewhere(request: &RestoreRequest, newest: &LogCopy) -> Result<(
 }
 
 pub(super) fn refuse_incomplete(copy: &LogCopy) -> Result<(), RestoreError> {
+    let dir = copy.path.clone();
     match (copy.lost_end, copy.loss()) {
-        (Some(known), _) => Err(RestoreError::Incomplete { dir: copy.path.clone(), end: copy.end, known }),
-        (None, Some(finding)) => Err(lacks_records(copy, finding.clone())),
+        (Some(known), _) => Err(RestoreError::Incomplete { dir, end: copy.end, known }),
+        (None, Some(finding)) => {
+            Err(RestoreError::Unsound { dir, finding: Box::new(finding.clone()), lacks_records: true })
+        }
         (None, None) => Ok(()),
     }
-}
-
-/// The refusal of a copy that the caller can still name.
-pub(super) fn lacks_records(copy: &LogCopy, finding: Finding) -> RestoreError {
-    RestoreError::Unsound { dir: copy.path.clone(), finding: Box::new(finding), lacks_records: true }
 }
 
 /// The other directories whose files prove that they had records that `chosen` lacks.

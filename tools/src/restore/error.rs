@@ -239,7 +239,7 @@ pub enum RestoreError {
         missing.newer.display(), missing.from
     )]
     NewerOwnLog { missing: Box<Missing> },
-    /// `lacks_records` is true if the copy can be used, but lacks records.
+    /// `lacks_records` is true if the copy can be used, but lacks records, or may lack them.
     #[error("the log in {} is not sound", dir.display())]
     Unsound {
         dir: PathBuf,

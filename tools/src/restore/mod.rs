@@ -6,6 +6,7 @@
 //!
 //! - `copy`, `copy_parts`, `facts`: what a copy contains ([`LogCopy`]), by the judgement of [`offline`](crate::offline);
 //! - `choice`: which copy is used; `difference/`, `missing`: what an older one lacks ([`Missing`]);
+//! - `own_partitions`: whether the copy matches the partitions of the node. Without the feature `image`, it sees no missing ones, and no epochs;
 //! - `request`: what the caller wants; `target`: whether the directories of the node may be written;
 //! - `inputs`: a request from the paths that an operator names; `info_report/`: the copies on other machines;
 //! - `quorum`: dynamic or static voters; `static_join`: the other controllers of a static quorum;
@@ -104,7 +105,7 @@ mod own_partitions;
 mod plan;
 mod planner;
 mod quorum;
-mod reach;
+pub(crate) mod reach;
 #[cfg(feature = "image")]
 mod repetition;
 mod request;

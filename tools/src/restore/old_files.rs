@@ -3,12 +3,11 @@
 use super::copy::read_directory;
 use super::dirs::{RestoreDirs, is_interrupted};
 use super::error::RestoreError;
-use super::reach::{ends_with_restore, may_end_after};
+use super::reach::{ends_with_restore, fit_epoch, may_end_after};
 use crate::offline::history::EPOCH_DISTANCE;
 use crate::offline::{NodeReport, relation};
 #[cfg(feature = "image")]
 use crate::plan_id::PlanId;
-use kraftlog_core::Epoch;
 use kraftlog_io::atomic::create_dir_durably;
 use kraftlog_io::disk::remove_tree;
 use kraftlog_io::{Disk, IoError};
@@ -125,18 +124,6 @@ async fn refuse_interrupted(disk: &dyn Disk, dir: &Path) -> Result<(), RestoreEr
         return Err(RestoreError::Interrupted { dir: dir.to_path_buf() });
     }
     Ok(())
-}
-
-/// A log that was restored to an earlier point, or rebuilt, has no older epoch that shows its restore.
-#[cfg(feature = "image")]
-async fn fit_epoch(disk: &dyn Disk, dir: &Path) -> Result<Option<Epoch>, RestoreError> {
-    Ok(super::summary::FitSummary::read(disk, dir).await?.map(|fit| Epoch(fit.epoch)))
-}
-
-/// This build takes such a log for one whose copy is not known.
-#[cfg(not(feature = "image"))]
-async fn fit_epoch(_: &dyn Disk, _: &Path) -> Result<Option<Epoch>, RestoreError> {
-    Ok(None)
 }
 
 /// True if the restore that has replaced `old` began with a copy that was at least as new.

@@ -52,7 +52,7 @@ pub struct RestoreRequest {
     pub elsewhere: Vec<CopyPosition>,
     /// The newest epoch in the vote files beside logs that cannot be used.
     pub voted_epoch: Epoch,
-    /// Use this copy, although a newer one is known, or although it has lost its end.
+    /// Use this copy, although a newer one is known, it has lost its end, or it does not match the partitions of the node.
     pub older_copy: Option<PathBuf>,
     /// The cluster id, if no copy has one.
     pub cluster_id: Option<String>,
@@ -64,7 +64,7 @@ pub struct RestoreRequest {
     pub quorum: Option<QuorumKind>,
     /// Another controller of this static quorum was restored, and the copy is its log. This node gets the same log, unchanged.
     pub join: bool,
-    /// Join, although the log of this node is newer than the copy that was restored.
+    /// Join, although the log or the partitions of this node are newer than the copy that was restored.
     pub accept_loss: bool,
     /// The epochs of the copies on other machines, by their names. Without them, only their ends are compared.
     pub histories: BTreeMap<String, History>,

@@ -17,17 +17,18 @@
 //! - `controller.quorum.voters` must have the voters that `quorum-state` of the copy has, so all nodes count the same majority.
 //!
 //! If the old log of a joining node is newer than the copy that was restored, the join refuses until the caller accepts the loss. A damaged
-//! log cannot be compared, and gives only a warning.
+//! log gives only a warning, unless its other files prove that it was longer.
 
 use super::copy::{LogCopy, voted_epoch};
 use super::difference::difference;
 use super::error::RestoreError;
 use super::facts::recorded_voters;
 use super::missing::Missing;
+use super::own_partitions::FOR_JOIN;
 use super::quorum::QuorumKind;
 use super::request::RestoreRequest;
 use super::state::RestoredState;
-use crate::offline::Relation;
+use crate::offline::{Finding, NodeReport, Relation};
 use kraftlog_core::{Epoch, Offset};
 use kraftlog_io::Disk;
 
@@ -104,7 +105,7 @@ pub(super) async fn own_loss(
     state: &RestoredState,
 ) -> Result<Option<Missing>, RestoreError> {
     let Some(own) = request.own_copy().filter(|own| is_newer_than_copy(own, restored)) else {
-        return Ok(None);
+        return refuse_lost_end(request, restored).map(|()| None);
     };
     let missing = difference(disk, own, restored, state, Relation::Unknown).await?;
 
@@ -112,6 +113,23 @@ pub(super) async fn own_loss(
         return Err(RestoreError::NewerOwnLog { missing: Box::new(missing) });
     }
     Ok(Some(missing))
+}
+
+/// Refuses if the files of the joining node prove that its log was longer than the copy, unless the caller accepts that.
+fn refuse_lost_end(request: &RestoreRequest, restored: &LogCopy) -> Result<(), RestoreError> {
+    let (dir, (_, copy_end)) = (request.config.metadata_dir(), restored.last_change());
+    // With a vote in the restored epoch, it is the restored log that is damaged.
+    let old = request.lost.iter().find(|log| log.path == dir && log.voted_epoch < Some(restored.last_epoch));
+    let longer = old.filter(|log| log.reached > Some(copy_end));
+
+    match longer.and_then(NodeReport::lost_end) {
+        Some(finding) if !request.accept_loss => Err(RestoreError::Unsound {
+            dir: dir.to_path_buf(),
+            finding: Box::new(Finding { remedy: FOR_JOIN, ..finding.clone() }),
+            lacks_records: true,
+        }),
+        _ => Ok(()),
+    }
 }
 
 fn has_restored_log(request: &RestoreRequest, restored: &LogCopy) -> bool {

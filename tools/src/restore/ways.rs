@@ -139,12 +139,11 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         let cluster_id = self.cluster_id(&copy)?;
         let replayed = self.state.replay(disk, &copy).await?;
 
-        // The restore that has written the log of this node has compared its partitions already.
-        let is_repeated = copy.path == request.config.metadata_dir() && copy.unused_restore().is_some();
-        let accepts_loss = request.older_copy.is_some() || is_repeated;
-        let partitions = self.own_partitions().compare(&copy, &self.state, accepts_loss).await;
+        // This error waits, because a missing disk or an empty copy has a better one.
+        let partitions =
+            self.own_partitions().compare(&copy, &self.state, request.older_copy.is_some()).await;
 
-        if is_restored {
+        if is_restored && partitions.is_ok() {
             refuse_needless(request)?;
         } else if self.is_only_voter(&copy) && partitions.is_ok() {
             refuse_needless_for_only_voter(request)?;
@@ -174,6 +173,10 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         let cluster_id = self.cluster_id(restored)?;
         let replayed = self.state.replay(disk, restored).await?;
         if has_joined {
+            // A node that has run since has newer partitions.
+            if request.own_copy().is_some_and(|own| own.ends_with_static_restore) {
+                self.own_partitions().compare(restored, &self.state, request.accept_loss).await?;
+            }
             refuse_needless(request)?;
         }
 
@@ -188,8 +191,9 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
 
         // With a survey of this node, the fit has decided about its partitions.
         if !self.fitting.has_broker() {
-            let accepts_loss = request.accept_loss || request.older_copy.is_some();
-            decision.doubts.extend(self.own_partitions().compare(restored, &self.state, accepts_loss).await?);
+            decision
+                .doubts
+                .extend(self.own_partitions().compare(restored, &self.state, request.accept_loss).await?);
         }
 
         let directory_id = self.fitting.new_directory_id().unwrap_or(directory_id);

@@ -184,7 +184,13 @@ fn a_join_takes_back_no_record_and_no_vote_of_the_restored_quorum() {
     machine.disk().write(&file("/2", SEGMENT), b"damaged").unwrap();
     machine.disk().write(&file("/2", "quorum-state"), &vote(Epoch(epoch.0 + 1))).unwrap();
     assert!(matches!(join(&machine, "/1"), Err(RestoreError::LaterEpoch { .. })));
-    // A damaged log of the old quorum is replaced.
+    // A damaged log of the old quorum is replaced. Its other files show that this one was longer than the copy.
     machine.disk().write(&file("/2", "quorum-state"), &vote(Epoch(7))).unwrap();
+    assert!(matches!(join(&machine, "/1"), Err(RestoreError::Unsound { lacks_records: true, .. })));
+    let accepting = |request: &mut RestoreRequest| (request.join, request.accept_loss) = (true, true);
+    assert!(restore(&machine, config(2, THREE), "/1", accepting).unwrap().is_in_place());
+
+    // The restored log itself has nothing to lose.
+    machine.disk().write(&file("/2", SEGMENT), b"damaged").unwrap();
     assert!(join(&machine, "/1").unwrap().is_in_place());
 }

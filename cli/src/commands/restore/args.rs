@@ -39,7 +39,8 @@ pub(crate) struct RestoreArgs {
     /// a folder of surveys works, too. With --join on a broker, name its file kraftlog.fit-ID, or a folder with it.
     #[arg(long, num_args = 1.., value_name = "DIR|FILE", value_parser = ValueParser::path_buf())]
     pub(crate) from: Vec<PathBuf>,
-    /// Use this copy, although a newer one is known, or although it is not complete. The plan lists what is missing in it.
+    /// Use this copy, although a newer one is known, it is not complete, or it does not match the partitions of this node.
+    /// The plan lists what is missing in it.
     #[arg(long, value_name = "DIR", value_parser = ValueParser::path_buf())]
     pub(crate) older_copy: Option<PathBuf>,
     /// The cluster id, if no copy has a meta.properties.

@@ -17,7 +17,7 @@ use kraftlog_codecs::quorum::QuorumState;
 use kraftlog_core::inspect::LogFiles;
 use kraftlog_core::internal::{Inspected, UnknownPartitions, check_static_voters};
 use kraftlog_core::node::NodeConfig;
-use kraftlog_core::{ErrorKind, LogConfig, Offset, OpenError, SnapshotId, VoterSet};
+use kraftlog_core::{Epoch, ErrorKind, LogConfig, Offset, OpenError, SnapshotId, VoterSet};
 use kraftlog_io::disk::BoxFuture;
 use kraftlog_io::rt::block_on;
 use kraftlog_io::{Entry, EntryKind, IoError};
@@ -252,6 +252,7 @@ fn summarize(
         snapshots: found.snapshots().known().map(|(id, _)| id).collect(),
         bytes,
     });
+    report.voted_epoch = found.vote().map(|vote| Epoch(vote.leader_epoch));
     report.is_replaced = replacement.is_some();
     let starts = if replacement.is_some() { Vec::new() } else { log.starts.clone() };
     let of_records = log.batches_end.max(newest.map(|id| id.end_offset));

@@ -88,7 +88,8 @@ fn all_paths(partitions: &[(Lack, &Path)]) -> String {
     Vec::from_iter(paths).join(", ")
 }
 
-/// Reports the unknown partitions of an only voter. Any other node can be ahead of its log, and gets the rest from the leader.
+/// Reports the unknown partitions of an only voter, or of a voter that was just restored. Any other node can be ahead of its log, and gets
+/// the rest from the leader.
 pub(super) fn check_partitions(unknown: &UnknownPartitions, report: &mut NodeReport) {
     report.has_unknown_partitions = unknown.lacks().next().is_some();
 
@@ -97,7 +98,8 @@ pub(super) fn check_partitions(unknown: &UnknownPartitions, report: &mut NodeRep
         |finding: &Finding| finding.kind == Kind::UnknownRecordType || !finding.is_left_by_repair();
     let is_explained =
         report.findings.iter().any(|finding| finding.forbids_start() && may_hide_records(finding));
-    if !report.is_only_voter() || is_explained {
+    let is_restored_voter = report.history.ends_with_restore() && report.is_voter() == Some(true);
+    if !(report.is_only_voter() || is_restored_voter) || is_explained {
         return;
     }
 
