@@ -189,8 +189,37 @@ fn no_advice_starts_a_node_whose_empty_replica_can_lead() {
         assert!(!ran.out.contains("despite"), "{}", ran.out);
     }
 
-    let place = prepared(&format!("{missing}; {TWO_VOTERS}; rm -r d/orders-0"));
-    run(&place, "check-start").expect(0, "only while other brokers lead").expect(0, "whose only replica");
+    let both_in_sync = "append 01050000000000${id}010009030000000100000002";
+    for (change, code) in [(":", 1), (both_in_sync, 0)] {
+        let place = prepared(&format!("{missing}; {change}; {TWO_VOTERS}; rm -r d/orders-0"));
+        run(&place, "check-start")
+            .expect(code, "only while other brokers lead")
+            .expect(code, "whose only replica");
+    }
+}
+
+#[test]
+fn a_new_disk_is_refused_if_no_other_replica_can_lead() {
+    for (leader, is_unsafe) in [(1, true), (2, false)] {
+        let place = prepared(&format!("append $TOPIC {}; second_dir", replicated(leader)));
+
+        run(&place, "check-start").expect(i32::from(is_unsafe), "");
+        run(&place, "restore").expect(if is_unsafe { 5 } else { 0 }, "");
+    }
+}
+
+#[test]
+fn a_plan_and_its_repetition_lead_to_the_check_that_forbids_the_start() {
+    let place = prepared(&format!("dynamic; append $TOPIC {}", replicated(1)));
+
+    for command in ["restore --older-copy d", "restore --older-copy d --yes", "restore"] {
+        let words = Vec::from_iter(run(&place, command).expect(0, "").out.split_whitespace()).join(" ");
+        assert!(
+            words.contains("check-start -c CONFIG --for kafka") && !words.contains("costs nothing"),
+            "{words}"
+        );
+    }
+    run(&place, "check-start --for kafka").expect(1, "Do not start it");
 }
 
 #[test]
@@ -207,6 +236,9 @@ fn the_advised_surveys_end_the_refusal_before_and_after_a_restore_without_them()
         run(&place, "restore --from survey.json --yes").expect(0, "");
         run(&place, "check-start").expect(0, "would start");
         run(&place, "restore").expect(0, "Nothing to restore");
+
+        place.shell("rm -r d/orders-0").expect(0, "");
+        run(&place, "check-start").expect(1, "1 partition(s) that the restored log assigns");
     }
 }
 

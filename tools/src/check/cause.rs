@@ -117,7 +117,7 @@ pub enum Cause {
     #[error("no log directory has {count} partition(s) that the metadata log assigns to this node, such as {}; Kafka starts without their records; check log.dirs and the mounted disks, and take a failed disk out of log.dirs. The log may also be an older copy that lacks their move to another broker, which would then rename them to *-stray. So if the cluster has other brokers, stop one that was running when this node stopped, and run `kraftlog verify -c CONFIG DIR` with the configuration of this node and the metadata directory of that broker. If it fails, follow its advice. If it does not say that this broker confirms the end of the log, {WITH_SURVEYS}. Start the node despite this problem only if you know why these partitions are missing. If there are other brokers, you also need that confirmation", first.escape_debug())]
     #[non_exhaustive]
     PartitionsMissingOrMoved { first: String, count: usize },
-    /// The same, after a restore without surveys.
+    /// The same, after a restore.
     #[error("no log directory has {count} partition(s) that the restored log assigns only to this node, such as {}; Kafka starts without their records; check log.dirs and the mounted disks. If another broker has these partitions, it would rename them to *-stray. To keep them, {WITH_SURVEYS}. Start the node despite this problem only if you accept their loss", first.escape_debug())]
     #[non_exhaustive]
     PartitionsMissingAfterRestore { first: String, count: usize },
@@ -126,7 +126,7 @@ pub enum Cause {
     #[non_exhaustive]
     EmptyReplicaMayLead { first: String, count: usize },
     /// As `EmptyReplicaMayLead`, on a node whose log need not be the newest one.
-    #[error("no log directory has some replicas that were in sync, such as {}; if this node becomes their leader, the other replicas remove their records; check log.dirs and the mounted disks, and start it only while other brokers lead all partitions that it lacks", first.escape_debug())]
+    #[error("no log directory has some replicas that were in sync, such as {}; if this node becomes their leader, the other replicas remove their records; check log.dirs and the mounted disks, and start it only while other brokers lead all partitions that it lacks. If no other broker can lead one of them, first save its directories on the other brokers", first.escape_debug())]
     #[non_exhaustive]
     ReplicaNeedsLeader { first: String },
 }

@@ -6,15 +6,16 @@ use super::judgement::{Judged, lost_end, unreadable};
 use super::{access, bootstrap, partition_files, snapshots};
 use crate::offline::content::Content;
 use crate::offline::{Directory, NodeReport};
-use crate::restore::reach::ends_with_fit;
+use crate::restore::FitSummary;
 use kraftlog_codecs::names;
 use kraftlog_codecs::quorum::QuorumState;
 use kraftlog_core::inspect::{OpenPlan, OpenRefusal, would_open};
 use kraftlog_core::internal::{epoch_at, intact_batch};
 use kraftlog_core::node::{NodeConfig, ProcessRole};
 use kraftlog_core::snapshot::SnapshotRefusal;
-use kraftlog_core::{LogConfig, NodeId, Offset, OpenError, VoterSet};
+use kraftlog_core::{Epoch, LogConfig, NodeId, Offset, OpenError, VoterSet};
 use kraftlog_io::{Disk, IoError, OpenHow};
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 /// What the other checks need to know about the log.
@@ -29,18 +30,24 @@ pub(super) struct LogFacts {
 }
 
 /// Who has written the last record of a log.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(PartialEq, Eq)]
 pub(super) enum LastWriter {
     Leader,
     Restore,
-    /// A restore with surveys. It has decided about each partition.
-    Fit,
+    /// A restore with surveys. It has the names of the partitions that were empty, or missing on all brokers.
+    Fit(HashSet<String>),
 }
 
 impl LastWriter {
     async fn of(disk: &dyn Disk, log: &NodeReport) -> LastWriter {
-        if ends_with_fit(disk, log).await {
-            LastWriter::Fit
+        if let Ok(Some(fit)) = FitSummary::read(disk, &log.path).await
+            && Epoch(fit.epoch) >= log.history.position().0
+        {
+            let empty = fit.topics.iter().flat_map(|topic| {
+                let empty = topic.ends.iter().enumerate().filter(|(_, end)| **end == 0);
+                empty.map(|(number, _)| format!("{}-{number}", topic.name))
+            });
+            LastWriter::Fit(empty.collect())
         } else if log.history.ends_with_restore() {
             LastWriter::Restore
         } else {

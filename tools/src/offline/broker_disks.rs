@@ -48,8 +48,10 @@ pub(crate) struct MissingReplica {
     pub(crate) is_only_replica: bool,
     /// The metadata says that it has all records, so it can become the leader. Its followers then remove theirs.
     pub(crate) can_lead: bool,
-    /// False if the loss of a disk explains it. That says nothing about the age of a log.
-    pub(crate) may_have_moved: bool,
+    /// It has followers, and none of them can lead in its place.
+    pub(crate) must_lead: bool,
+    /// A start may lose records that other brokers have: the replica may have moved there, or it leads them.
+    pub(crate) may_lose_records: bool,
 }
 
 impl Replica {
@@ -133,16 +135,24 @@ impl BrokerDisks {
                     [partition.isr, partition.eligible_leader_replicas, partition.last_known_elr];
                 let can_lead = is_only_replica || candidates.iter().any(|ids| ids.contains(self.node.0));
 
-                // Without a new disk, the broker may have run since the loss of the old one.
+                // A lost disk says nothing about the age of a log. But without a new disk, the broker may have run since that loss.
                 let may_have_moved = has_its_disk
                     || (can_lead && !self.has_new_disk)
                     || (is_only_replica && has_log_of_only_voter);
+                let must_lead = can_lead && !is_only_replica && !self.has_other_candidate(&partition);
+                let may_lose_records = may_have_moved || must_lead;
+
                 let name = format!("{}-{}", topic.name(), partition.id);
-                missing.push(MissingReplica { name, is_only_replica, can_lead, may_have_moved });
+                missing.push(MissingReplica { name, is_only_replica, can_lead, must_lead, may_lose_records });
             }
         }
         missing.sort_unstable_by(|one, other| one.name.cmp(&other.name));
         missing
+    }
+
+    /// Kafka lets a broker with a new disk lead only if no other replica is known to have all records.
+    fn has_other_candidate(&self, partition: &Partition<'_>) -> bool {
+        partition.isr.iter().chain(partition.eligible_leader_replicas.iter()).any(|id| id != self.node.0)
     }
 
     fn has_disk_of(&self, partition: &Partition<'_>) -> bool {

@@ -105,7 +105,7 @@ mod own_partitions;
 mod plan;
 mod planner;
 mod quorum;
-pub(crate) mod reach;
+mod reach;
 #[cfg(feature = "image")]
 mod repetition;
 mod request;

@@ -165,7 +165,7 @@ impl OwnPartitions<'_> {
         let disks = BrokerDisks::read(self.disk, config, self.ensemble, &[]).await;
         let newer = disks.newer_epochs(&image, part_dir);
         let mut missing = disks.missing(&image, self.has_led_alone());
-        missing.retain(|replica| replica.may_have_moved);
+        missing.retain(|replica| replica.may_lose_records);
 
         let of_missing = missing.first().map(|first| {
             let expected =

@@ -20,7 +20,7 @@ pub(super) fn ends_with_restore(log: &NodeReport, fit_epoch: Option<Epoch>) -> b
 }
 
 /// True if the last record of this log is from a restore with surveys. A `kraftlog.fit` that cannot be read does not show that.
-pub(crate) async fn ends_with_fit(disk: &dyn Disk, log: &NodeReport) -> bool {
+pub(super) async fn ends_with_fit(disk: &dyn Disk, log: &NodeReport) -> bool {
     fit_epoch(disk, &log.path).await.is_ok_and(|epoch| epoch >= Some(log.history.position().0))
 }
 

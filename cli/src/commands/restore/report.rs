@@ -213,8 +213,11 @@ impl<'a> Report<'a> {
             && self.risks.may_be_outdated
         {
             out.line(format_args!("The metadata goes back to {}.", time_and_age(time, self.now_ms)))?;
-            let head =
-                "If the controllers were lost at that time, this costs nothing. If they worked longer:";
+            let head = if self.plan.doubts().is_empty() {
+                "If the controllers were lost at that time, this costs nothing. If they worked longer:"
+            } else {
+                "If the controllers worked after that time:"
+            };
             print_section(head, &COSTS_OF_AGE.map(str::to_owned), &[], out)?;
         }
         Ok(())

@@ -116,6 +116,19 @@ pub(super) fn has_warning(check_start: &Said) -> bool {
     about_damage(&check_start.json["warnings"]).any(|warning| counts(&warning["name"]))
 }
 
+/// Some captures also lack a last in-sync replica. That problem would hide whether `check-start` finds the damage of a round.
+fn without_missing_partitions(mut check_start: Said) -> Said {
+    if let Some(Value::Array(problems)) = check_start.json.get_mut("problems")
+        && let Some(index) = problems.iter().position(|problem| problem["name"] == "PartitionsMissing")
+    {
+        problems.remove(index);
+        if problems.is_empty() && check_start.code == 1 {
+            check_start.code = 0;
+        }
+    }
+    check_start
+}
+
 /// The commands that only read.
 pub(super) struct Statements {
     pub(super) plain: Said,
@@ -140,7 +153,7 @@ impl Statements {
             plain: round.json(&["verify", &node]),
             deep: round.json(&["verify", "-c", &config, "--deep"]),
             with_copy: round.json(&["verify", &node, &copy]),
-            check_start: round.json(&["check-start", "-c", &config]),
+            check_start: without_missing_partitions(round.json(&["check-start", "-c", &config])),
             info: round.json(&["info", &node]),
             shell: round.run(&["shell", &node, "cat", "/image/provenance"]),
             diff: round.run(&["diff", if is_intact { &copy } else { &node }, &node]),

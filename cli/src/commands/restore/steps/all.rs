@@ -210,6 +210,11 @@ impl Situation<'_> {
                 } else {
                     String::new()
                 },
+                if self.config.has_role(ProcessRole::Broker) {
+                    "First run `kraftlog check-start -c CONFIG --for kafka` as Kafka's user on each restored node. If it finds missing or unknown partitions, follow its advice: a start can lose their records, also on other brokers."
+                } else {
+                    ""
+                },
                 "If the controller listener needs a password or TLS, add --command-config FILE here and below.",
                 if self.tools_need_broker() {
                     "At this metadata.version, the tool must ask a broker. If none runs, continue with the next step."
