@@ -36,21 +36,21 @@ fn three_copies(afterwards: Afterwards) -> Cluster {
             replica += &format!(".{:032}-delete", 1);
         }
         Afterwards::Snapshot => cluster.snapshot(),
-        Afterwards::Cleaning => {
-            let end = cluster.record(0, NoOpRecord::default()) + 1;
-            cluster.snapshot();
-            succeeded(
-                cluster
-                    .place
-                    .shell(&format!("cd backup/__cluster_metadata-0 && rm *.log && touch {end:020}.log")),
-            );
-        }
+        Afterwards::Cleaning => replace_log_by_snapshot(&mut cluster),
     }
 
     cluster.replica(&replica, 1, &[run(0, 10)]);
     cluster.survey_all();
     cluster.place.write("report.json", succeeded(cluster.place.run(&["info", "backup", "--output", "json"])));
     cluster
+}
+
+fn replace_log_by_snapshot(cluster: &mut Cluster) {
+    let end = cluster.record(0, NoOpRecord::default()) + 1;
+    cluster.snapshot();
+    succeeded(
+        cluster.place.shell(&format!("cd backup/__cluster_metadata-0 && rm *.log && touch {end:020}.log")),
+    );
 }
 
 /// Once a restore has had `backup`, a script may set one day only if its command lacks that copy, and its plan has warned.
@@ -98,6 +98,36 @@ fn a_second_restore_has_the_retention_of_the_newest_copy_that_one_of_the_two_has
         let settings = topic(&restore(&cluster, second), "audit")["earlierSettings"].clone();
         assert_eq!(settings["retention.ms"], THIRTY_DAYS, "{afterwards:?}: {first}, then {second}");
     }
+}
+
+/// The second restore writes a snapshot in the place of the records with the longer retention and the deletion.
+#[test]
+fn a_topic_stays_suspended_if_no_copy_has_its_deletion() {
+    let cluster = three_copies(Afterwards::Deletion);
+    for words in ["--older-copy backup", "--older-copy d1 --from backup", "--older-copy d1 --undelete audit"]
+    {
+        restore(&cluster, words);
+    }
+
+    let settings = topic(&restore(&cluster, "--from older --at 7"), "audit")["earlierSettings"].clone();
+    assert_eq!(settings, serde_json::json!({ "unclean.leader.election.enable": null }));
+}
+
+#[test]
+fn a_topic_stays_suspended_if_it_was_deleted_between_two_snapshots() {
+    let mut cluster = Cluster::new();
+    cluster.topic("audit", 1, &[&[11]]);
+    cluster.config("audit", "retention.ms", ONE_DAY);
+    cluster.snapshot();
+    cluster.config("audit", "retention.ms", THIRTY_DAYS);
+    cluster.record(0, RemoveTopicRecord { topic_id: topic_id(1), ..Default::default() });
+    replace_log_by_snapshot(&mut cluster);
+    cluster.replica(&format!("11a/audit-0.{:032}-delete", 1), 1, &[run(0, 10)]);
+    cluster.survey_all();
+
+    let audit = topic(&restore(&cluster, "--from backup --undelete audit"), "audit").clone();
+    assert_eq!(audit["hasLastConfigs"], true, "{audit}");
+    assert_eq!(audit["earlierSettings"].get("retention.ms"), None, "{audit}");
 }
 
 #[test]

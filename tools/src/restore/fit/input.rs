@@ -174,6 +174,11 @@ impl DeletedTopic {
         DeletedTopic { replicas, ..DeletedTopic::new(topic.name(), configs, topic.partition_count()) }
     }
 
+    /// True for the result of [`before_deletion`](DeletedTopic::before_deletion).
+    pub(super) fn is_from_earlier_state(&self) -> bool {
+        self.in_sync.is_empty() && !self.replicas.is_empty()
+    }
+
     /// From the state that the deletion has ended.
     pub(crate) fn at_deletion(topic: &Topic, configs: BTreeMap<Arc<str>, ConfigValue>) -> DeletedTopic {
         let in_sync = topic.partitions().map(|one| (one.id, one.isr.iter().collect())).collect();

@@ -82,9 +82,14 @@ impl<'a> LaterTopic<'a> {
 
         // The suspended policy is `delete`, so a limit would remove records of a topic that was compacted.
         if !earlier.contains_key(CLEANUP_POLICY) {
-            earlier.retain(|key, _| key == UNCLEAN_ELECTION || !is_part_of_suspension(key));
+            keep_suspended(earlier);
         }
     }
+}
+
+/// Leaves the retention and the policy to the operator.
+pub(super) fn keep_suspended(earlier: &mut EarlierSettings) {
+    earlier.retain(|key, _| key == UNCLEAN_ELECTION || !is_part_of_suspension(key));
 }
 
 fn is_part_of_suspension(key: &str) -> bool {

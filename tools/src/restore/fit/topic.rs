@@ -6,7 +6,7 @@ use super::doubt::Doubt;
 use super::fitter::{Fitter, TopicPast};
 use super::identity::Candidate;
 use super::input::old_replicas;
-use super::later_settings::{LaterTopic, TwoStates};
+use super::later_settings::{LaterTopic, TwoStates, keep_suspended};
 use super::partition::Shape;
 use super::report::FittedTopic;
 use kraftlog_image::Image;
@@ -128,10 +128,23 @@ impl<'a> Fitter<'a> {
         for later in self.in_later_states(name, topic) {
             later.keep_as_much(&last.configs, &mut earlier);
         }
+        if self.has_unseen_deletion(name, topic) {
+            keep_suspended(&mut earlier);
+        }
         if earlier != restored {
             self.report.topics_with_later_retention.push(name.to_owned());
         }
         earlier
+    }
+
+    /// True if the topic was deleted in a part of the log that no copy has. Its retention may have been raised there first.
+    fn has_unseen_deletion(&self, name: &str, topic: &Candidate<'_>) -> bool {
+        match self.input.before_deletion.get(&topic.id) {
+            Some(deleted) => deleted.is_from_earlier_state(),
+            None => {
+                topic.known.is_some() && self.input.later_states().any(|later| !has_topic(later, name, topic))
+            }
+        }
     }
 
     /// The topic in each later state. Where it is missing, it has the configs of its deletion.
