@@ -5,15 +5,15 @@ use super::finding::{Effect, Finding};
 use super::judgement::{Judged, lost_end, unreadable};
 use super::{access, bootstrap, partition_files, snapshots};
 use crate::offline::content::Content;
+use crate::offline::fit_file::empty_partitions;
 use crate::offline::{Directory, NodeReport};
-use crate::restore::FitSummary;
 use kraftlog_codecs::names;
 use kraftlog_codecs::quorum::QuorumState;
 use kraftlog_core::inspect::{OpenPlan, OpenRefusal, would_open};
 use kraftlog_core::internal::{epoch_at, intact_batch};
 use kraftlog_core::node::{NodeConfig, ProcessRole};
 use kraftlog_core::snapshot::SnapshotRefusal;
-use kraftlog_core::{Epoch, LogConfig, NodeId, Offset, OpenError, VoterSet};
+use kraftlog_core::{LogConfig, NodeId, Offset, OpenError, VoterSet};
 use kraftlog_io::{Disk, IoError, OpenHow};
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
@@ -40,14 +40,8 @@ pub(super) enum LastWriter {
 
 impl LastWriter {
     async fn of(disk: &dyn Disk, log: &NodeReport) -> LastWriter {
-        if let Ok(Some(fit)) = FitSummary::read(disk, &log.path).await
-            && Epoch(fit.epoch) >= log.history.position().0
-        {
-            let empty = fit.topics.iter().flat_map(|topic| {
-                let empty = topic.ends.iter().enumerate().filter(|(_, end)| **end == 0);
-                empty.map(|(number, _)| format!("{}-{number}", topic.name))
-            });
-            LastWriter::Fit(empty.collect())
+        if let Some(empty) = empty_partitions(disk, log).await {
+            LastWriter::Fit(empty)
         } else if log.history.ends_with_restore() {
             LastWriter::Restore
         } else {

@@ -44,6 +44,7 @@ pub(crate) mod content;
 mod directory;
 mod excerpt;
 pub(crate) mod finding;
+pub(crate) mod fit_file;
 pub(crate) mod history;
 pub(crate) mod judge;
 mod kind;

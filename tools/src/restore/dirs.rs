@@ -6,8 +6,6 @@ use kraftlog_core::node::JOINING_IDENTITY;
 use kraftlog_io::{Disk, IoError};
 use std::path::{Path, PathBuf};
 
-/// The summary of a fit, beside the restored log. The names of the instructions for the brokers begin with it.
-pub(super) const FIT: &str = "kraftlog.fit";
 /// With the id of a broker, the name of its instructions. That is the only file that it needs of the restored log.
 pub const BROKER_FILE_PREFIX: &str = "kraftlog.fit-";
 

@@ -2,7 +2,6 @@
 
 use super::broker::instructions::Instructions;
 use super::copy::LogCopy;
-use super::dirs::FIT;
 use super::error::RestoreError;
 use super::fit::{Fit, fit};
 use super::fit_input;
@@ -19,6 +18,7 @@ use super::state::RestoredState;
 use super::summary::FitSummary;
 use super::transfer::copy_file;
 use crate::offline::Survey;
+use crate::offline::fit_file::FIT;
 use crate::plan_id::PlanId;
 use kraftlog_codecs::names::METADATA_PARTITION_DIR;
 use kraftlog_codecs::uuid::Uuid;

@@ -97,7 +97,7 @@ impl Fitting {
         restored: &LogCopy,
         _: OnProgress<'_>,
     ) -> Result<Fitting, RestoreError> {
-        let path = restored.report.part_dir.join(super::dirs::FIT);
+        let path = restored.report.part_dir.join(crate::offline::fit_file::FIT);
         if disk.stat(&path).await?.is_some() {
             let fault = "this program was built without the feature `image`".to_owned();
             return Err(RestoreError::BadFitFile { path, fault });

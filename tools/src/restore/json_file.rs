@@ -1,6 +1,7 @@
 //! The JSON files of a fitted restore. Each is an object with a `version`.
 
 use super::error::RestoreError;
+use crate::offline::fit_file::FIT_BYTES_MAX;
 use kraftlog_io::access::FILE_MODE;
 use kraftlog_io::disk::read_file;
 use kraftlog_io::{Disk, IoError, atomic};
@@ -12,7 +13,6 @@ use std::path::Path;
 pub(super) const VERSION: u32 = 1;
 /// That of instructions with markers or revived replicas. Release 0.1.2, which wrote version 2, would not close them, so it must refuse the file.
 pub(super) const VERSION_WITH_CLOSING: u32 = 3;
-const BYTES_MAX: usize = 1 << 30;
 
 #[derive(Deserialize)]
 struct Versioned {
@@ -25,7 +25,7 @@ pub(super) async fn read<T: DeserializeOwned>(
     path: &Path,
     check: impl Fn(&T) -> Result<(), String>,
 ) -> Result<Option<T>, RestoreError> {
-    let Some(bytes) = read_file(disk, path, BYTES_MAX).await? else { return Ok(None) };
+    let Some(bytes) = read_file(disk, path, FIT_BYTES_MAX).await? else { return Ok(None) };
     let bad = |fault: String| RestoreError::BadFitFile {
         path: path.to_path_buf(),
         fault: fault.escape_debug().take(300).collect(),

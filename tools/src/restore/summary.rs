@@ -1,9 +1,9 @@
 //! What a restored log says about its fit, for the steps after the restore.
 
-use super::dirs::FIT;
 use super::error::RestoreError;
 use super::fit::{FittedTopic, NewDirectoryId, OpenTopics};
 use super::json_file;
+use crate::offline::fit_file::FIT;
 use crate::offline::{Place, Target};
 use crate::plan_id::PlanId;
 use kraftlog_io::Disk;

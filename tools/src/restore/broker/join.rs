@@ -6,10 +6,11 @@
 use super::instructions::{Instructions, Journal};
 use super::kept::{Kept, old_log};
 use super::moves::{Moves, has_files};
+use crate::offline::fit_file::FIT;
 use crate::offline::survey::replica_sizes;
 use crate::offline::{Place, Progress, Replica, Survey, Target};
 use crate::plan_id::PlanId;
-use crate::restore::dirs::{FIT, is_join_interrupted};
+use crate::restore::dirs::is_join_interrupted;
 use crate::restore::error::RestoreError;
 use crate::restore::event::RestoreEvent;
 use crate::restore::fit::{BrokerTask, NewDirectoryId};
