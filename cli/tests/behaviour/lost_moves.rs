@@ -293,6 +293,24 @@ fn a_join_is_refused_if_a_file_proves_that_the_lost_log_was_longer() {
     run(&place, "restore --join --from restored1").expect(5, "add --accept-loss");
     run(&place, "restore --join --from restored1 --accept-loss").expect(0, "");
     run(&place, "restore --join --from restored3").expect(0, "");
+
+    // A log with a later epoch is newer, whatever its length.
+    place.write("d/__cluster_metadata-0/leader-epoch-checkpoint", "0\n2\n1 0\n2 49\n");
+    run(&place, "restore --join --from restored3").expect(5, "add --accept-loss");
+}
+
+#[test]
+fn the_advice_of_a_refused_join_leads_to_a_restore_that_keeps_the_partition() {
+    let place = static_cluster();
+    set_node(&place, 3, None);
+    let join = "restore --join --from restored2 --yes";
+    run(&place, join).expect(5, "move __cluster_metadata-0 away on each controller");
+
+    place.shell("mv restored2/__cluster_metadata-0 kept && sed -i s/restored4/restored2/ c2").expect(0, "");
+    place.run(&["restore", "-c", "c2", "--from", "broker3", "--quorum", "static", "--yes"]).expect(0, "");
+    run(&place, join).expect(0, "");
+    run(&place, "check-start").expect(0, "would start");
+    assert!(place.path("d/orders-0").exists());
 }
 
 /// The same happens if a disk was not mounted during the restore.

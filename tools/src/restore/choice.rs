@@ -15,7 +15,7 @@ use super::state::RestoredState;
 use crate::offline::truncation::SelfElections;
 use crate::offline::{Comparison, EpochStart, History, NodeReport, Relation, relation};
 use kraftlog_codecs::epochs::EpochEntry;
-use kraftlog_core::Offset;
+use kraftlog_core::{Epoch, Offset};
 use kraftlog_io::Disk;
 use std::cmp::Reverse;
 
@@ -221,7 +221,17 @@ pub(super) fn losses_elsewhere<'a>(
 
 /// True if a log that had reached this offset, with these epochs, had records that `chosen` lacks.
 fn had_other_records(reached: Option<Offset>, epochs: &[EpochEntry], chosen: &LogCopy) -> bool {
-    let has_later_epoch = epochs.last().is_some_and(|last| last.epoch > chosen.last_epoch.0);
+    had_records_beyond(reached, epochs, chosen, (chosen.last_epoch, chosen.end))
+}
+
+/// The same for the part of `chosen` up to this epoch and end offset.
+pub(super) fn had_records_beyond(
+    reached: Option<Offset>,
+    epochs: &[EpochEntry],
+    chosen: &LogCopy,
+    (last_epoch, end): (Epoch, Offset),
+) -> bool {
+    let has_later_epoch = epochs.last().is_some_and(|last| last.epoch > last_epoch.0);
 
     // In one history, an epoch begins at one offset. Only the first entry moves with the start of the log.
     let fixed = epochs.get(1..).unwrap_or_default();
@@ -230,7 +240,7 @@ fn had_other_records(reached: Option<Offset>, epochs: &[EpochEntry], chosen: &Lo
         start.is_first && found.is_ok_and(|index| fixed[index].start_offset != start.offset.0)
     };
 
-    reached > Some(chosen.end) || has_later_epoch || chosen.report.history.starts.iter().any(begins_elsewhere)
+    reached > Some(end) || has_later_epoch || chosen.report.history.starts.iter().any(begins_elsewhere)
 }
 
 /// Refuses if another machine has a newer copy, or if the owner of the newest one still follows a leader.

@@ -17,8 +17,9 @@
 //! - `controller.quorum.voters` must have the voters that `quorum-state` of the copy has, so all nodes count the same majority.
 //!
 //! If the old log of a joining node is newer than the copy that was restored, the join refuses until the caller accepts the loss. A damaged
-//! log gives only a warning, unless its other files prove that it was longer.
+//! log gives only a warning, unless its other files prove that it was newer.
 
+use super::choice::had_records_beyond;
 use super::copy::{LogCopy, voted_epoch};
 use super::difference::difference;
 use super::error::RestoreError;
@@ -115,14 +116,16 @@ pub(super) async fn own_loss(
     Ok(Some(missing))
 }
 
-/// Refuses if the files of the joining node prove that its log was longer than the copy, unless the caller accepts that.
+/// Refuses if the files of the joining node prove that its log was newer than the copy, unless the caller accepts that.
 fn refuse_lost_end(request: &RestoreRequest, restored: &LogCopy) -> Result<(), RestoreError> {
-    let (dir, (_, copy_end)) = (request.config.metadata_dir(), restored.last_change());
+    let dir = request.config.metadata_dir();
     // With a vote in the restored epoch, it is the restored log that is damaged.
     let old = request.lost.iter().find(|log| log.path == dir && log.voted_epoch < Some(restored.last_epoch));
-    let longer = old.filter(|log| log.reached > Some(copy_end));
+    let newer = old.filter(|log| {
+        had_records_beyond(log.reached, log.map.recorded_epochs(), restored, restored.last_change())
+    });
 
-    match longer.and_then(NodeReport::lost_end) {
+    match newer.and_then(NodeReport::lost_end) {
         Some(finding) if !request.accept_loss => Err(RestoreError::Unsound {
             dir: dir.to_path_buf(),
             finding: Box::new(Finding { remedy: FOR_JOIN, ..finding.clone() }),
