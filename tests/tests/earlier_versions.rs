@@ -18,7 +18,7 @@ use kraftlog_tests::fixtures;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-const FIXTURES: [&str; 11] = [
+const FIXTURES: [&str; 14] = [
     "5798dd5-closed",
     "5798dd5-killed",
     "20c419b-closed",
@@ -30,6 +30,9 @@ const FIXTURES: [&str; 11] = [
     "44077b0-closed",
     "44077b0-killed",
     "44077b0-damaged",
+    "3c8d9fc-closed",
+    "3c8d9fc-killed",
+    "3c8d9fc-damaged",
 ];
 
 /// Epoch and value of records, by offset.
@@ -68,6 +71,8 @@ fn an_observer_reads_everything_only_if_an_earlier_version_has_recorded_damage()
         ("d5ff223-damaged", Scanned::All),
         ("44077b0-closed", Scanned::Tail),
         ("44077b0-damaged", Scanned::All),
+        ("3c8d9fc-closed", Scanned::Tail),
+        ("3c8d9fc-damaged", Scanned::All),
     ] {
         let dir = fixtures::capture(&format!("earlier-versions/{name}")).unpack();
         let mut config = LogConfig::default();

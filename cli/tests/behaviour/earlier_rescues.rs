@@ -13,7 +13,7 @@ use kraftlog_image::ConfigResource;
 use kraftlog_io::{PortableDisk, rt};
 use kraftlog_tests::fixtures::PART_DIR;
 use kraftlog_tools::offline::{Point, state_at};
-use kraftlog_tools::restore::GUARD_BROKER;
+use kraftlog_tools::restore::{FitSummary, GUARD_BROKER};
 use serde_json::Value;
 use std::path::Path;
 
@@ -36,7 +36,7 @@ macro_rules! on_fixtures {
     };
 }
 
-on_fixtures!(of_0_1_1 = "461a6c0", of_0_1_2 = "44077b0"; [
+on_fixtures!(of_0_1_1 = "461a6c0", of_0_1_2 = "44077b0", of_0_1_3 = "3c8d9fc"; [
     each_backup_has_all_records_of_its_directory,
     a_new_backup_continues_the_line_of_each_store,
     a_restore_takes_the_surveys_and_gives_the_brokers_the_same_tasks,
@@ -48,9 +48,16 @@ on_fixtures!(of_0_1_1 = "461a6c0", of_0_1_2 = "44077b0"; [
     an_observer_continues_after_what_it_has_printed_and_backed_up,
 ]);
 
-on_fixtures!(with_markers = "44077b0-markers", with_copies = "44077b0-copies"; [
+on_fixtures!(with_markers = "44077b0-markers", with_copies = "44077b0-copies",
+    with_markers_of_0_1_3 = "3c8d9fc-markers", with_copies_of_0_1_3 = "3c8d9fc-copies"; [
     brokers_join_a_restored_log_with_the_same_result,
     a_join_is_recognized_and_undone_byte_for_byte,
+]);
+
+on_fixtures!(guarded_0_1_2 = "44077b0", guarded_0_1_3 = "3c8d9fc"; [
+    a_join_ends_the_transactions_and_passes_the_guard,
+    a_settings_script_ends_its_suspension_with_this_program,
+    a_store_with_records_that_are_not_understood_is_restored_and_continued,
 ]);
 
 fn each_backup_has_all_records_of_its_directory(prefix: &str) {
@@ -147,11 +154,17 @@ fn brokers_join_a_restored_log_with_the_same_result(prefix: &str) {
         run(&place, &format!("restore -c {id}.properties --join --from restored/d1 --yes"), 0, "");
     }
 
-    // A later release may write more into its journal. These releases have not completed the time indexes, and a join now adds an
-    // empty producer snapshot in more cases.
     let joined = unpacked(&format!("{prefix}-joined"));
     for place in [&place, &joined] {
-        place.shell("rm 1?a/kraftlog.join && rm -rf 1??/*/*.timeindex 1??/pay-0/*.snapshot 1??/kraftlog-kept-*/closed").expect(0, "");
+        // A later release may write more into its journal.
+        place.shell("rm 1?a/kraftlog.join").expect(0, "");
+
+        // These releases have not completed the time indexes, and added an empty producer snapshot in fewer cases.
+        if prefix.starts_with("461a6c0") || prefix.starts_with("44077b0") {
+            place
+                .shell("rm -rf 1??/*/*.timeindex 1??/pay-0/*.snapshot 1??/kraftlog-kept-*/closed")
+                .expect(0, "");
+        }
     }
     assert_same_brokers(&place, &joined);
 }
@@ -223,10 +236,9 @@ fn an_observer_continues_after_what_it_has_printed_and_backed_up(prefix: &str) {
     run(&place, "diff store leader", 0, "");
 }
 
-#[test]
-fn a_join_ends_the_transactions_and_passes_the_guard() {
-    let place = unpacked("44077b0-markers-surveys");
-    place.unpack("earlier-versions/44077b0-markers-restored", "restored");
+fn a_join_ends_the_transactions_and_passes_the_guard(prefix: &str) {
+    let place = unpacked(&format!("{prefix}-markers-surveys"));
+    place.unpack(&format!("earlier-versions/{prefix}-markers-restored"), "restored");
 
     let image =
         rt::block_on(state_at(&*PortableDisk::new(), &place.path("restored/d1"), Point::End, &|_| {}));
@@ -246,9 +258,8 @@ fn a_join_ends_the_transactions_and_passes_the_guard() {
     assert_eq!(Vec::from_iter(markers), [(7, true), (8, false)]);
 }
 
-#[test]
-fn a_settings_script_ends_its_suspension_with_this_program() {
-    let place = unpacked("44077b0-markers-restored");
+fn a_settings_script_ends_its_suspension_with_this_program(prefix: &str) {
+    let place = unpacked(&format!("{prefix}-markers-restored"));
     let leader = resume(&place, "d1");
     let retention = || {
         let configs = leader.image().unwrap().configs().get(&ConfigResource::topic("pay")).cloned();
@@ -263,9 +274,8 @@ fn a_settings_script_ends_its_suspension_with_this_program() {
     place.shell(&script).expect(0, "Nothing to do");
 }
 
-#[test]
-fn a_store_with_records_that_are_not_understood_is_restored_and_continued() {
-    let place = unpacked("44077b0-not-understood");
+fn a_store_with_records_that_are_not_understood_is_restored_and_continued(prefix: &str) {
+    let place = unpacked(&format!("{prefix}-not-understood"));
     place.write("F", STATIC);
 
     run(&place, "verify store --deep", 1, "type 516").expect(1, "Verdict: newer");
@@ -294,6 +304,29 @@ fn a_store_with_records_that_are_not_understood_is_restored_and_continued() {
 
     let [first, _, new] = backups(&place, "store").try_into().unwrap();
     assert_eq!(Path::new(&first).parent(), Path::new(&new).parent());
+}
+
+#[test]
+fn the_fixtures_have_a_fit_and_a_join_of_version_3() {
+    let instructions = format!("d1/{PART_DIR}/kraftlog.fit-11");
+
+    for (fixture, path) in [("3c8d9fc-restored", &*instructions), ("3c8d9fc-joined", "11a/kraftlog.join")] {
+        let stored: Value = serde_json::from_slice(&unpacked(fixture).read(path)).unwrap();
+        assert_eq!(stored["version"], 3, "{path}");
+    }
+}
+
+#[test]
+fn a_restored_log_knows_the_copies_that_its_restore_has_seen() {
+    let place = unpacked("3c8d9fc-sources");
+
+    let stored: Value = serde_json::from_slice(&place.read(&format!("d1/{PART_DIR}/kraftlog.fit"))).unwrap();
+    let summary = rt::block_on(FitSummary::read(&*PortableDisk::new(), &place.path("d1"))).unwrap();
+    assert!(stored["unusableCopyHashes"][0].is_u64() && stored["logEnds"][1].is_object(), "{stored}");
+    assert_has(&serde_json::to_value(summary).unwrap(), &stored);
+
+    let without_backup = "restore -c F --older-copy older --from 11.json --from 12.json --from 13.json";
+    run(&place, &format!("{without_backup} --output json"), 0, "backup (a copy of the earlier restore)");
 }
 
 /// The stores, their key, and the directories of which they have backups.

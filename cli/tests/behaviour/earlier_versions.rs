@@ -1,5 +1,6 @@
 //! What the commands of earlier releases have stored is still read. `tests/fixtures/earlier-versions/ORIGIN.md` describes it.
 
+use super::members::{Quorum, assert_has_the_topic, fetch_until, lead, stop};
 use super::support::{DYNAMIC, Place};
 use super::verify::unchanged_json;
 use kraftlog_codecs::crc::crc32c;
@@ -8,7 +9,7 @@ use kraftlog_core::{LogConfig, MetadataDir, MetadataLog, Offset, Role};
 use kraftlog_tests::fixtures;
 
 /// The releases that have written the fixtures of this file.
-const COMMITS: [&str; 2] = ["d5ff223", "44077b0"];
+const COMMITS: [&str; 3] = ["d5ff223", "44077b0", "3c8d9fc"];
 
 pub(crate) fn unpacked(name: &str) -> Place {
     let place = Place::empty();
@@ -101,5 +102,41 @@ fn restore_compares_a_report_of_info_with_the_copies() {
         let ran = place.run(&restore("older"));
         let text = ran.out + &ran.err;
         assert!(ran.code == 5 && text.contains(&report) && text.contains("195"), "{}: {text}", ran.code);
+    }
+}
+
+#[test]
+fn a_report_of_a_lost_end_keeps_its_epochs_and_stops_the_restore_of_an_older_copy() {
+    let place = unpacked("3c8d9fc-lost-end");
+    let stored: serde_json::Value = serde_json::from_slice(&place.read("lost.json")).unwrap();
+    let (_, report) = unchanged_json(&place, &["info", "lost"]);
+    assert!(stored["metadataLog"]["recordedEpochs"].is_array(), "{stored:#}");
+    assert_eq!(report["metadataLog"]["recordedEpochs"], stored["metadataLog"]["recordedEpochs"]);
+
+    place.write("F", DYNAMIC);
+    place.unpack("single-node-4.4.0/two-runs", "older");
+    place
+        .run(&["restore", "-c", "F", "--from", "older", "--from", "lost.json"])
+        .expect(5, "had reached offset 195");
+}
+
+#[test]
+fn a_new_voter_stays_new_until_it_has_caught_up_and_can_then_lead() {
+    for name in ["3c8d9fc-new-voter-lost-vote", "3c8d9fc-new-voter-lost-disk"] {
+        let quorum = Quorum::configure(unpacked(name), 3);
+        let mark = quorum.place.path("d2/__cluster_metadata-0/kraftlog.new-voter");
+        assert!(mark.exists(), "{name}");
+
+        let [one, two, three] = [1, 2, 3].map(|id| quorum.start(id));
+        assert_eq!([&one, &two, &three].map(|voter| voter.is_new_voter()), [false, true, false], "{name}");
+
+        let leadership = lead(&one, &[&three]);
+        fetch_until(&one, &[&two, &three], || !two.is_new_voter());
+        assert!(!mark.exists(), "{name}");
+
+        drop(leadership);
+        stop(one);
+        stop(two);
+        assert_has_the_topic(&lead(&quorum.start(2), &[&three]));
     }
 }

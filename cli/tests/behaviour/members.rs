@@ -22,18 +22,25 @@ pub(crate) struct Quorum {
 }
 
 impl Quorum {
-    /// All voters have one committed topic, and are stopped. The directory `copy` is that of node 1 from before the topic.
-    pub(crate) fn with_a_topic(voters: i32) -> Quorum {
-        let quorum = Quorum { place: Place::empty() };
+    /// Writes the configurations of the voters, whose directories may be in `place` already.
+    pub(crate) fn configure(place: Place, voters: i32) -> Quorum {
         let addresses = Vec::from_iter((1..=voters).map(|id| format!("{id}@ctrl-{id}.example:9093")));
         for id in 1..=voters {
             let config = format!(
                 "process.roles=controller\nnode.id={id}\nlisteners=CONTROLLER://ctrl-{id}.example:9093\n\
                  controller.listener.names=CONTROLLER\ncontroller.quorum.voters={}\nlog.dirs={}\n",
                 addresses.join(","),
-                quorum.place.path(&format!("d{id}")).display()
+                place.path(&format!("d{id}")).display()
             );
-            quorum.place.write(&format!("c{id}"), config);
+            place.write(&format!("c{id}"), config);
+        }
+        Quorum { place }
+    }
+
+    /// All voters have one committed topic, and are stopped. The directory `copy` is that of node 1 from before the topic.
+    pub(crate) fn with_a_topic(voters: i32) -> Quorum {
+        let quorum = Quorum::configure(Place::empty(), voters);
+        for id in 1..=voters {
             quorum.place.run(&["format", "-c", &format!("c{id}"), "-t", ID]).expect(0, "");
         }
 
