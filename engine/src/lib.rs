@@ -10,7 +10,7 @@
 //! | [`Node`](node::Node) | Locks the log directories, checks their identity, and opens the log. |
 //! | [`MetadataLog`] | The open log: votes, appends, fetches, and snapshots. |
 //! | [`Ticket`] | The result of an append. Wait on it until the records are on stable storage. |
-//! | [`Loader`](loader::Loader) | Keeps the state of the cluster current, and writes snapshots (feature `loader`). |
+//! | [`Loader`](loader::Loader) | Keeps the state of the cluster current, and writes snapshots. |
 //! | [`ErrorKind`] | Says what a caller can do about an error. |
 //!
 //! The shortest program needs no `Node`. It opens a [`MetadataDir`] with a [`LogConfig`]:
@@ -136,29 +136,30 @@
 //!
 //! # Features
 //!
-//! - `loader`: the modules `image`, the state of a cluster; `loader`, which keeps it current and writes snapshots; `quorum`; and `prelude`.
-//! - `image` (default): `loader`, and the tools for operators that replay records: `check`, `verify`, and `repair`.
 //! - `uring` (default): the io_uring back end, on Linux with glibc. See [`io::BackendChoice`] for how one is chosen.
 //! - `sim`: the simulated machine, for tests.
 //! - `metrics`: gives the [`Metrics`] of a log to the recorder of the `metrics` crate.
+//! - `loader` and `image` have no effect. For a smaller build, use `kraftlog-core`.
 //!
 //! # Tools for operators
 //!
 //! A node needs none of these modules. To build without them, depend on [`kraftlog-core`](kraftlog_core), which has all other paths of
 //! this crate.
 //!
-//! | path | use | feature |
-//! | --- | --- | --- |
-//! | [`kraftlog::offline`](kraftlog_tools::offline) | Reads a directory without opening it, and judges it. | |
-//! | [`kraftlog::restore`](kraftlog_tools::restore) | Restores a lost quorum from a copy of its log. | |
-//! | [`kraftlog::check`](kraftlog_tools::check) | Says whether a node would start. | `image` |
-//! | [`kraftlog::verify`](kraftlog_tools::verify) | Checks each byte of one or several nodes. | `image` |
-//! | [`kraftlog::repair`](kraftlog_tools::repair) | Plans a repair, applies it, and undoes it. | `image` |
-//! | [`kraftlog::PlanId`](kraftlog_tools::PlanId) | Binds a run to the plan that a person has read. | `image` |
+//! | path | use |
+//! | --- | --- |
+//! | [`kraftlog::offline`](kraftlog_tools::offline) | Reads a directory without opening it, and judges it. |
+//! | [`kraftlog::restore`](kraftlog_tools::restore) | Restores a lost quorum from a copy of its log. |
+//! | [`kraftlog::check`](kraftlog_tools::check) | Says whether a node would start. |
+//! | [`kraftlog::verify`](kraftlog_tools::verify) | Checks each byte of one or several nodes. |
+//! | [`kraftlog::repair`](kraftlog_tools::repair) | Plans a repair, applies it, and undoes it. |
+//! | [`kraftlog::PlanId`](kraftlog_tools::PlanId) | Binds a run to the plan that a person has read. |
 #![forbid(unsafe_code)]
 
 #[doc(inline)]
-pub use kraftlog_core::{bootstrap, control, format, inspect, node, scram, settings, snapshot};
+pub use kraftlog_core::{
+    bootstrap, control, format, inspect, loader, node, prelude, quorum, scram, settings, snapshot,
+};
 
 #[doc(inline)]
 pub use kraftlog_core::{
@@ -177,26 +178,12 @@ pub use kraftlog_core::{
 pub use kraftlog_core::{Cut, FlushError, HighWatermarkError, ValidBehind};
 
 #[doc(no_inline)]
-pub use kraftlog_core::{Bytes, bytes, codecs, io};
+pub use kraftlog_core::{Bytes, bytes, codecs, image, io};
 
 #[cfg(fuzzing)]
 #[doc(hidden)]
 pub use kraftlog_core::fuzzing;
 
-// A program that also uses `kraftlog-backup` or `kraftlog-replica` has these paths without asking for their features. So the features
-// of `kraftlog-tools` decide, and not those of this crate.
-kraftlog_tools::with_loader! {
-    #[doc(inline)]
-    pub use kraftlog_core::{loader, prelude, quorum};
-    #[doc(no_inline)]
-    pub use kraftlog_core::image;
-}
-
 // The paths of the tools are as stable as the others. They are hidden only from the lists of this page, which has a section for them.
 #[doc(hidden)]
-pub use kraftlog_tools::{offline, restore};
-
-kraftlog_tools::with_image! {
-    #[doc(hidden)]
-    pub use kraftlog_tools::{ParsePlanIdError, PlanId, check, repair, verify};
-}
+pub use kraftlog_tools::{ParsePlanIdError, PlanId, check, offline, repair, restore, verify};

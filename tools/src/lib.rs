@@ -6,23 +6,14 @@
 //! Each tool plans on what [`offline`] has read, judges its plan, and only then writes. The code runs on the caller's thread. Only
 //! `repair` and `restore` write; they hold `.lock` of the directories meanwhile.
 //!
-//! # Features
-//!
-//! - `loader`: the state of the cluster at a point of the log, and its changes.
-//! - `image` (default): `loader`, the modules `check`, `verify`, and `repair`, and a restore that fits the disks of the brokers.
+//! The features `loader` and `image` have no effect: each build has all tools.
 #![forbid(unsafe_code)]
 
-#[cfg(feature = "image")]
 pub mod check;
-mod features;
 pub mod offline;
-#[cfg(feature = "image")]
 mod plan_id;
-#[cfg(feature = "image")]
 pub mod repair;
 pub mod restore;
-#[cfg(feature = "image")]
 pub mod verify;
 
-#[cfg(feature = "image")]
 pub use plan_id::{ParsePlanIdError, PlanId};

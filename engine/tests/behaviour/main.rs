@@ -14,7 +14,6 @@ mod after_kafka;
 mod after_kafka_snapshots;
 mod append_and_wait;
 mod bootstrap_files;
-#[cfg(feature = "image")]
 mod careless_caller;
 mod careless_neighbour;
 mod close;
@@ -40,16 +39,11 @@ mod kafka_log_tests;
 mod leadership;
 mod leadership_races;
 mod linked_files;
-#[cfg(feature = "image")]
 mod loader;
-#[cfg(feature = "image")]
 mod loader_faults;
-#[cfg(feature = "image")]
 mod loader_memory;
-#[cfg(feature = "image")]
 mod loader_status;
 mod loader_threads;
-#[cfg(feature = "image")]
 mod loader_transactions;
 mod lock_lost;
 mod lock_of_program;
@@ -78,7 +72,6 @@ mod log_zeros;
 mod lost_end;
 mod lost_end_after_crash;
 mod lost_segment;
-#[cfg(feature = "loader")]
 mod member;
 mod model;
 mod new_cluster;

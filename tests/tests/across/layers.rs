@@ -66,7 +66,7 @@ const LAYERS: [(&str, &[&str]); 9] = [
             "loom_models",
         ],
     ),
-    ("tools", &["features plan_id", "offline", TOOLS]),
+    ("tools", &["plan_id", "offline", TOOLS]),
     ("engine", &[]),
     (
         "replica",
@@ -138,7 +138,7 @@ fn each_layer_imports_only_from_those_below_it() {
     assert!(upwards.is_empty(), "{upwards:#?}");
 }
 
-/// `restore` is in every build, and the others are not.
+/// What two tools need goes below both.
 #[test]
 fn no_tool_imports_another_one() {
     has_no_import_of_a_sibling("tools", |module| {

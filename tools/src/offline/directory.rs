@@ -27,7 +27,6 @@ pub struct Directory {
 impl Directory {
     /// Reads every byte of the metadata log. If a node holds the lock, this implies [`live`](VerifyOptions::live): it
     /// reads again, at most eight times, until two passes have the same findings.
-    /// [`deep`](VerifyOptions::deep) has an effect only with the feature `image`.
     ///
     /// # Errors
     /// Those of the disk. Everything that is wrong with the content is in the report.

@@ -1,13 +1,10 @@
 //! The part of `kraftlog.fit` that the check of a start needs. A restore with surveys writes this file, and `FitSummary` is the whole of it.
 
-#[cfg(feature = "image")]
-use {
-    super::report::NodeReport,
-    kraftlog_core::Epoch,
-    kraftlog_io::{Disk, disk::read_file},
-    serde::Deserialize,
-    std::collections::HashSet,
-};
+use super::report::NodeReport;
+use kraftlog_core::Epoch;
+use kraftlog_io::{Disk, disk::read_file};
+use serde::Deserialize;
+use std::collections::HashSet;
 
 /// The summary of a fit, beside the restored log. The names of the instructions for the brokers begin with it.
 pub(crate) const FIT: &str = "kraftlog.fit";
@@ -16,7 +13,6 @@ pub(crate) const FIT_BYTES_MAX: usize = 1 << 30;
 
 /// If this log ends with a fit: the names of the partitions that were empty or missing in all surveys. A file that cannot be read
 /// shows no fit.
-#[cfg(feature = "image")]
 pub(crate) async fn empty_partitions(disk: &dyn Disk, log: &NodeReport) -> Option<HashSet<String>> {
     #[derive(Deserialize)]
     struct Summary {

@@ -25,7 +25,6 @@ pub(crate) struct Load<'a> {
 
 impl<'a> Load<'a> {
     /// On the thread of the caller, without progress.
-    #[cfg(feature = "image")]
     pub(crate) fn plain(disk: &'a dyn Disk) -> Load<'a> {
         Load { disk, threads: NonZeroUsize::MIN, progress: &|_| {} }
     }

@@ -6,9 +6,9 @@
 //! | Which records exist, and what is wrong? | [`Directory`], with its [`NodeReport`] |
 //! | What do the other files prove about the end of the log? | [`NodeReport::lost_end`], [`NodeReport::reached`] |
 //! | Which bytes does a copy of a part of it need? | [`Directory::excerpt`] |
-//! | What is the state at an offset or a time? | `state_at` (feature `loader`) |
-//! | What has changed, and when? | `ChangeReader` (feature `loader`) |
-//! | What do the disks of a broker have of the topics? | `Survey` (feature `image`) |
+//! | What is the state at an offset or a time? | `state_at` |
+//! | What has changed, and when? | `ChangeReader` |
+//! | What do the disks of a broker have of the topics? | `Survey` |
 //! | How are two logs related? | [`relation`]; without their files, [`History::relation`] |
 //!
 //! All tools read a snapshot and then the log through `load` and `chain`. Only `dump` has a reader of its own, which shows damaged bytes.
@@ -30,16 +30,12 @@
 //! block_on(node.records(disk, |offset, record| println!("{offset:?}: {record:?}")))?;
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
-#![cfg_attr(not(feature = "image"), allow(dead_code, reason = "some parts are only for verify and repair"))]
 
 mod age;
-#[cfg(feature = "image")]
 pub(crate) mod broker_disks;
 pub(crate) mod chain;
-#[cfg(feature = "loader")]
 mod changes;
 pub(crate) mod compare;
-#[cfg(feature = "image")]
 pub(crate) mod content;
 mod directory;
 mod excerpt;
@@ -48,29 +44,23 @@ pub(crate) mod fit_file;
 pub(crate) mod history;
 pub(crate) mod judge;
 mod kind;
-#[cfg(feature = "loader")]
 pub(crate) mod load;
 pub(crate) mod log_map;
 mod older_voter;
 pub(crate) mod place;
 pub(crate) mod progress;
-#[cfg(feature = "image")]
 pub(crate) mod replay;
 mod report;
 pub(crate) mod request;
 pub(crate) mod run;
-#[cfg(feature = "loader")]
 mod state;
-#[cfg(feature = "loader")]
 mod state_files;
-#[cfg(feature = "image")]
 pub(crate) mod survey;
 pub(crate) mod truncation;
 pub(crate) mod unknown;
 pub(crate) mod walk;
 
 pub use age::Age;
-#[cfg(feature = "loader")]
 pub use changes::{ChangeOptions, ChangeReader, Passage};
 pub use compare::relation;
 pub use directory::Directory;
@@ -82,9 +72,7 @@ pub use place::{Place, Target};
 pub use progress::{Progress, Task};
 pub use report::{Agreement, Comparison, LogSummary, NodeReport, Report};
 pub use request::{VerifyError, VerifyOptions};
-#[cfg(feature = "loader")]
 pub use state::{Point, State, StateError, snapshot_image, state_at, state_at_with_threads};
-#[cfg(feature = "image")]
 pub use survey::{
     Authorization, BrokerSettings, CoordinatedProducer, CoordinatedTransaction, InternalTopic,
     OpenTransaction, Replica, ReplicaEpoch, ReplicaSum, ReplicaTransactions, Survey, SurveyError, SurveyPool,

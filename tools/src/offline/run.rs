@@ -25,7 +25,6 @@ const PAUSE: Duration = Duration::from_millis(250);
 ///
 /// # Cancel safety
 /// Dropping the future has no effect.
-#[cfg_attr(not(feature = "image"), allow(unreachable_pub, reason = "the module `verify` exports it"))]
 pub async fn verify(
     disk: &dyn Disk,
     rt: &dyn Rt,

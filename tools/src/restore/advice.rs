@@ -217,8 +217,9 @@ fn next_step(error: &RestoreError) -> Option<&'static str> {
         | RestoreError::DirectoryIdNotFound { .. }
         | RestoreError::PointInsideCreation { .. }
         | RestoreError::PointInsideAclChange { .. }
-        | RestoreError::NotUnderstood { .. } => None,
-        #[cfg(feature = "image")]
-        RestoreError::Fit(_) | RestoreError::NoSuchPoint { .. } | RestoreError::Report { .. } => None,
+        | RestoreError::NotUnderstood { .. }
+        | RestoreError::Fit(_)
+        | RestoreError::NoSuchPoint { .. }
+        | RestoreError::Report { .. } => None,
     }
 }

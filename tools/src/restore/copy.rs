@@ -259,7 +259,6 @@ impl LogCopy {
     }
 
     /// No copy: it stands for the state of a rebuilt cluster, with [`without_files`](LogCopy::without_files).
-    #[cfg(feature = "image")]
     pub(super) fn none() -> LogCopy {
         LogCopy {
             path: PathBuf::new(),
@@ -297,7 +296,6 @@ impl LogCopy {
     }
 
     /// The same owner and nodes, with a state that ends here and is not copied from files.
-    #[cfg(feature = "image")]
     pub(super) fn without_files(
         &self,
         end: Offset,

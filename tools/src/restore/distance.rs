@@ -13,7 +13,6 @@ const PRODUCER_ID_DISTANCE: i64 = 1_000_000_000_000;
 /// Up to this much is added, at random. An earlier restore of the same copy may have given out ids that this one does not know.
 const PRODUCER_ID_SPREAD: i64 = PRODUCER_ID_DISTANCE / 2;
 /// A restore with surveys continues just above a multiple of this. So every other range of ids is from a restore without them.
-#[cfg(feature = "image")]
 const FITTED_PRODUCER_IDS: i64 = 100 * PRODUCER_ID_DISTANCE;
 
 /// The next producer id after a restore without surveys.
@@ -22,7 +21,6 @@ pub(super) fn producer_id_above(known: i64, random: u64) -> i64 {
 }
 
 /// The next producer id after a restore with surveys, or `None` if none is left.
-#[cfg(feature = "image")]
 pub(super) fn fitted_producer_id(known: i64, random: u64) -> Option<i64> {
     let multiple = known.checked_add(PRODUCER_ID_DISTANCE)? / FITTED_PRODUCER_IDS + 1;
     multiple.checked_mul(FITTED_PRODUCER_IDS)?.checked_add(producer_id_spread(random))
@@ -33,7 +31,6 @@ fn producer_id_spread(random: u64) -> i64 {
 }
 
 /// True if a controller that was restored without surveys has given out this producer id.
-#[cfg(feature = "image")]
 pub(super) fn is_from_plain_restore(producer_id: i64) -> bool {
     producer_id % FITTED_PRODUCER_IDS >= PRODUCER_ID_DISTANCE
 }

@@ -282,10 +282,8 @@ pub enum RestoreError {
     ResultDamaged(#[source] Box<Finding>),
     #[error("{} has no metadata of a cluster; name the log of a broker or a backup", dir.display())]
     NothingLeft { dir: PathBuf },
-    #[cfg(feature = "image")]
     #[error(transparent)]
     Fit(super::fit::FitError),
-    #[cfg(feature = "image")]
     #[error("{} does not have the state at this point", dir.display())]
     NoSuchPoint {
         dir: PathBuf,
@@ -341,7 +339,6 @@ pub enum RestoreError {
         path.display()
     )]
     IdentityDuringJoin { path: PathBuf },
-    #[cfg(feature = "image")]
     #[error("{} cannot be used", path.display())]
     Report {
         path: PathBuf,

@@ -1,29 +1,20 @@
 //! What surveys add to a restore. Each method is one point of a [`RestorePlan`](super::RestorePlan) at which they matter.
 
-#[cfg(feature = "image")]
 use super::broker::BrokerJoin;
-#[cfg(feature = "image")]
 use super::broker::instructions::Instructions;
 use super::copy::LogCopy;
 use super::error::RestoreError;
 use super::event::RestoreEvent;
-#[cfg(feature = "image")]
 use super::fitted::{FitRequest, Fitted, copy_fit_files};
 use super::request::RestoreRequest;
-#[cfg(feature = "image")]
 use super::summary::FitSummary;
-#[cfg(feature = "image")]
 use crate::offline::judge::no_log::has_partitions;
 use crate::offline::progress::OnProgress;
 use kraftlog_codecs::uuid::Uuid;
-#[cfg(feature = "image")]
 use kraftlog_core::node::{NodeConfig, ProcessRole};
 use kraftlog_core::{SnapshotId, VoterSet};
 use kraftlog_io::{Disk, IoError, Rt};
-use std::path::Path;
-#[cfg(feature = "image")]
-use std::path::PathBuf;
-#[cfg(feature = "image")]
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// Where the fit of a plan comes from. `broker` is the part of a node that is a broker, too.
@@ -32,14 +23,11 @@ pub(super) enum Fitting {
     /// There are no surveys.
     Plain,
     /// This controller joins a static quorum. It gets the fit of the log in `part_dir`, if that has one.
-    #[cfg(feature = "image")]
     Joined { part_dir: PathBuf, broker: Option<BrokerJoin> },
     /// This plan has made the state fit the surveys.
-    #[cfg(feature = "image")]
     Own { fitted: Arc<Fitted>, broker: Option<BrokerJoin> },
 }
 
-#[cfg(feature = "image")]
 impl Fitting {
     /// Makes the state fit the surveys.
     pub(super) async fn of_surveys(
@@ -85,62 +73,23 @@ impl Fitting {
             Fitting::Joined { broker, .. } | Fitting::Own { broker, .. } => broker.as_ref(),
         }
     }
-}
-
-#[cfg_attr(not(feature = "image"), expect(unused_variables, reason = "only a fit needs the arguments"))]
-impl Fitting {
-    /// Refuses a log with a fit. A controller that joins it may be a broker, too, and this build cannot do that part.
-    #[cfg(not(feature = "image"))]
-    pub(super) async fn of_join(
-        disk: &dyn Disk,
-        _: &RestoreRequest,
-        restored: &LogCopy,
-        _: OnProgress<'_>,
-    ) -> Result<Fitting, RestoreError> {
-        let path = restored.report.part_dir.join(crate::offline::fit_file::FIT);
-        if disk.stat(&path).await?.is_some() {
-            let fault = "this program was built without the feature `image`".to_owned();
-            return Err(RestoreError::BadFitFile { path, fault });
-        }
-        Ok(Fitting::Plain)
-    }
 
     pub(super) fn has_broker(&self) -> bool {
-        match self {
-            Fitting::Plain => false,
-            #[cfg(feature = "image")]
-            _ => self.broker().is_some(),
-        }
+        self.broker().is_some()
     }
 
     /// The id that the join of this node gives its metadata directory.
     pub(super) fn new_directory_id(&self) -> Option<Uuid> {
-        match self {
-            Fitting::Plain => None,
-            #[cfg(feature = "image")]
-            _ => self.broker()?.new_id_of_metadata_dir(),
-        }
+        self.broker()?.new_id_of_metadata_dir()
     }
 
     pub(super) fn next_producer_id(&self) -> Option<i64> {
-        match self {
-            Fitting::Plain => None,
-            #[cfg(feature = "image")]
-            Fitting::Joined { .. } => None,
-            #[cfg(feature = "image")]
-            Fitting::Own { fitted, .. } => Some(fitted.fit.next_producer_id()),
-        }
+        Some(self.fitted()?.fit.next_producer_id())
     }
 
     /// The records to append. The log that a controller joins has them already.
     pub(super) fn records(&self) -> Vec<&[u8]> {
-        match self {
-            Fitting::Plain => Vec::new(),
-            #[cfg(feature = "image")]
-            Fitting::Joined { .. } => Vec::new(),
-            #[cfg(feature = "image")]
-            Fitting::Own { fitted, .. } => fitted.fit.records().collect(),
-        }
+        self.fitted().map_or_else(Vec::new, |fitted| fitted.fit.records().collect())
     }
 
     /// Comes before the new log: with that log, and with its partitions under the wrong names, a node would lose records.
@@ -150,7 +99,6 @@ impl Fitting {
         rt: &dyn Rt,
         on_event: impl FnMut(RestoreEvent<'_>),
     ) -> Result<(), RestoreError> {
-        #[cfg(feature = "image")]
         if let Some(broker) = self.broker() {
             broker.execute(disk, rt, on_event).await?;
         }
@@ -166,7 +114,6 @@ impl Fitting {
         to: &Path,
         now_ms: i64,
     ) -> Result<(), RestoreError> {
-        #[cfg(feature = "image")]
         if let Some(fitted) = self.fitted() {
             fitted.write_snapshot(disk, id, voters, to, now_ms).await?;
         }
@@ -177,16 +124,13 @@ impl Fitting {
     pub(super) async fn write_files(&self, disk: &dyn Disk, to: &Path) -> Result<(), IoError> {
         match self {
             Fitting::Plain => Ok(()),
-            #[cfg(feature = "image")]
             Fitting::Joined { part_dir, .. } => copy_fit_files(disk, part_dir, to).await,
-            #[cfg(feature = "image")]
             Fitting::Own { fitted, .. } => fitted.write_files(disk, to).await,
         }
     }
 }
 
 /// Plans what this node does as a broker. One with partitions needs instructions.
-#[cfg(feature = "image")]
 async fn plan_broker(
     disk: &dyn Disk,
     config: &NodeConfig,

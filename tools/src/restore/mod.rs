@@ -6,7 +6,7 @@
 //!
 //! - `copy`, `copy_parts`, `facts`: what a copy contains ([`LogCopy`]), by the judgement of [`offline`](crate::offline);
 //! - `choice`: which copy is used; `difference/`, `missing`: what an older one lacks ([`Missing`]);
-//! - `own_partitions`: whether the copy matches the partitions of the node. Without the feature `image`, it sees no missing ones, and no epochs;
+//! - `own_partitions`: whether the copy matches the partitions of the node;
 //! - `request`: what the caller wants; `target`: whether the directories of the node may be written;
 //! - `inputs`: a request from the paths that an operator names; `info_report/`: the copies on other machines;
 //! - `quorum`: dynamic or static voters; `static_join`: the other controllers of a static quorum;
@@ -18,7 +18,7 @@
 //! - `install`: moves it to its final place, and the old files out of the way;
 //! - `old_files`: removes the old files later; `reach`: how far a log goes; `distance`: new epochs and producer ids; `transfer`: copies and moves.
 //!
-//! A copy may be older than the disks of the brokers. With their surveys (feature `image`), the restore brings back what these have:
+//! A copy may be older than the disks of the brokers. With their surveys, the restore brings back what these have:
 //!
 //! - `fit/`: from an image and surveys to records, without I/O; `fit_input`: what it gets; `fitting`, `fitted`: its place in a plan;
 //! - `repetition`: whether the node has the result of this fit already; `unused_fit`: what counts of a fit that no controller has led;
@@ -59,46 +59,32 @@
 //! ```
 
 mod advice;
-#[cfg(feature = "image")]
 mod branches;
-#[cfg(feature = "image")]
 mod broker;
 mod choice;
-#[cfg(feature = "image")]
 mod controllers;
 mod copy;
 mod copy_parts;
-#[cfg(feature = "image")]
 mod deletions;
 mod difference;
 mod dirs;
 mod distance;
-#[cfg(feature = "image")]
 mod ends;
 mod error;
 mod event;
 mod execute;
 mod facts;
-#[cfg(feature = "image")]
 mod fit;
-#[cfg(feature = "image")]
 mod fit_input;
-#[cfg(feature = "image")]
 mod fitted;
 mod fitting;
-#[cfg(feature = "image")]
 mod info_report;
-#[cfg(feature = "image")]
 mod inputs;
 mod install;
-#[cfg(feature = "image")]
 mod json_file;
-#[cfg(feature = "image")]
 mod known_logs;
-#[cfg(feature = "image")]
 mod later;
 mod missing;
-#[cfg(feature = "image")]
 mod not_understood;
 mod old_files;
 mod own_partitions;
@@ -106,64 +92,51 @@ mod plan;
 mod planner;
 mod quorum;
 mod reach;
-#[cfg(feature = "image")]
 mod repetition;
 mod request;
 mod result;
-#[cfg(feature = "image")]
 mod risks;
-#[cfg(feature = "image")]
 pub mod settings_script;
-#[cfg(feature = "image")]
 mod snapshot_state;
-#[cfg(feature = "image")]
 mod source;
-#[cfg(feature = "image")]
 mod split_batch;
 mod state;
 mod static_join;
-#[cfg(feature = "image")]
 mod summary;
 mod target;
 mod transfer;
-#[cfg(feature = "image")]
 mod unused_fit;
-#[cfg(feature = "image")]
 mod warning;
 mod ways;
 
 pub use crate::offline::history::{EPOCH_DISTANCE, LastRestore};
 pub use advice::SURVEY_COMMAND;
+pub use broker::{BrokerJoin, JoinState};
 pub use copy::LogCopy;
 pub use copy_parts::{CopiedSnapshot, OBSERVER_MARKER, TornEnd};
 pub use dirs::{BROKER_FILE_PREFIX, is_incomplete, is_interrupted, is_join_interrupted};
+pub use ends::{ComparedEnds, ShortPartition};
 pub use error::{CopyError, RestoreError};
 pub use event::RestoreEvent;
 pub use facts::{CopyRole, GUARD_BROKER};
+pub use fit::{
+    AddedMarker, BrokerTask, DeletedTopic, Doubt, EarlierSettings, EndedBy, Fit, FitChoices, FitError,
+    FitInput, FitReport, FittedTopic, FittedTransaction, KeptReplica, LastTransaction, OpenTopics,
+    ReplicaAction, ReplicaChoice, ReplicaSide, SUSPENDED_SETTINGS, TopicPreference, TopicSide,
+    TransactionChoice, TransactionFacts, fit,
+};
+pub use info_report::error::ReportError;
+pub use info_report::fields::{LogReport, OwnerRole, SnapshotReport, TornReport, VoteReport, VoterReport};
+pub use info_report::read::ReportFile;
+pub use inputs::RestoreInputs;
 pub use install::{finish_interrupted, finish_interrupted_send};
 pub use missing::Missing;
-pub use old_files::{OldFilesRisk, discard_old_files, old_files, old_files_risk};
+pub use old_files::{OldFilesRisk, discard_old_files, old_files, old_files_id, old_files_risk};
 pub use plan::RestorePlan;
 pub use quorum::QuorumKind;
 pub use request::{CopyPosition, FoundCopy, RestoreRequest};
-#[cfg(feature = "image")]
-pub use {
-    broker::{BrokerJoin, JoinState},
-    ends::{ComparedEnds, ShortPartition},
-    fit::{
-        AddedMarker, BrokerTask, DeletedTopic, Doubt, EarlierSettings, EndedBy, Fit, FitChoices, FitError,
-        FitInput, FitReport, FittedTopic, FittedTransaction, KeptReplica, LastTransaction, OpenTopics,
-        ReplicaAction, ReplicaChoice, ReplicaSide, SUSPENDED_SETTINGS, TopicPreference, TopicSide,
-        TransactionChoice, TransactionFacts, fit,
-    },
-    info_report::error::ReportError,
-    info_report::fields::{LogReport, OwnerRole, SnapshotReport, TornReport, VoteReport, VoterReport},
-    info_report::read::ReportFile,
-    inputs::RestoreInputs,
-    old_files::old_files_id,
-    risks::RestoreRisks,
-    settings_script::SETTINGS_SCRIPT,
-    source::{Rebuild, RestoreSource},
-    summary::{FitSummary, FittedBroker},
-    warning::RestoreWarning,
-};
+pub use risks::RestoreRisks;
+pub use settings_script::SETTINGS_SCRIPT;
+pub use source::{Rebuild, RestoreSource};
+pub use summary::{FitSummary, FittedBroker};
+pub use warning::RestoreWarning;

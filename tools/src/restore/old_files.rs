@@ -6,7 +6,6 @@ use super::error::RestoreError;
 use super::reach::{ends_with_restore, fit_epoch, may_end_after};
 use crate::offline::history::EPOCH_DISTANCE;
 use crate::offline::{NodeReport, relation};
-#[cfg(feature = "image")]
 use crate::plan_id::PlanId;
 use kraftlog_io::atomic::create_dir_durably;
 use kraftlog_io::disk::remove_tree;
@@ -50,7 +49,6 @@ pub async fn old_files(disk: &dyn Disk, dir: &Path) -> Result<Vec<PathBuf>, Rest
 ///
 /// # Errors
 /// Those of the disk.
-#[cfg(feature = "image")]
 pub async fn old_files_id(disk: &dyn Disk, dir: &Path) -> Result<Option<PlanId>, RestoreError> {
     let mut folders = Vec::new();
     for old in old_files(disk, dir).await? {

@@ -9,17 +9,12 @@ use super::old_files::old_files;
 use super::reach::ends_with_fit;
 use super::request::RestoreRequest;
 use super::state::RestoredState;
+use crate::offline::broker_disks::BrokerDisks;
 use crate::offline::judge::partitions::{doubtful_move, lost_partitions};
-use crate::offline::{Finding, Remedy};
+use crate::offline::{Finding, Kind, Point, Remedy, StateError, state_at};
 use kraftlog_core::internal::UnknownPartitions;
-use kraftlog_core::node::Ensemble;
+use kraftlog_core::node::{Ensemble, ProcessRole};
 use kraftlog_io::Disk;
-#[cfg(feature = "image")]
-use {
-    crate::offline::broker_disks::BrokerDisks,
-    crate::offline::{Kind, Point, StateError, state_at},
-    kraftlog_core::node::ProcessRole,
-};
 
 const FOR_RESTORE: Remedy = Remedy::Operator(
     "check log.dirs and the mounted disks. If another broker has a newer log, add its metadata directory with --from. Otherwise stop all brokers, survey each with `kraftlog info -c CONFIG --partitions --output json`, and add these files with --from",
@@ -32,7 +27,6 @@ pub(super) const FOR_JOIN: Remedy = Remedy::Operator(
 pub(super) struct OwnPartitions<'a> {
     pub(super) disk: &'a dyn Disk,
     pub(super) request: &'a RestoreRequest,
-    #[cfg_attr(not(feature = "image"), expect(dead_code, reason = "only an image names the disks"))]
     pub(super) ensemble: &'a Ensemble,
 }
 
@@ -144,7 +138,6 @@ impl OwnPartitions<'_> {
     }
 
     /// The partitions that `copy` assigns to this node, and that are missing or newer.
-    #[cfg(feature = "image")]
     async fn assigned(&self, copy: &LogCopy, state: &RestoredState) -> Result<Mismatch, RestoreError> {
         let (config, part_dir) = (&self.request.config, &copy.report.part_dir);
         if !config.has_role(ProcessRole::Broker) {
@@ -177,11 +170,5 @@ impl OwnPartitions<'_> {
             rules_out_downtime: newer.is_some() || missing.iter().any(|replica| replica.can_lead),
             findings: of_missing.into_iter().chain(newer).collect(),
         })
-    }
-
-    /// Without a replay, the assignments are not known.
-    #[cfg(not(feature = "image"))]
-    async fn assigned(&self, _: &LogCopy, _: &RestoredState) -> Result<Mismatch, RestoreError> {
-        Ok(Mismatch::default())
     }
 }

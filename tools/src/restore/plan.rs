@@ -6,7 +6,6 @@ use super::missing::Missing;
 use super::quorum::QuorumKind;
 use super::state::RestoredState;
 use crate::offline::Finding;
-#[cfg(feature = "image")]
 use crate::plan_id::PlanId;
 use kraftlog_codecs::meta_properties::MetaProperties;
 use kraftlog_core::node::NodeConfig;
@@ -79,7 +78,7 @@ impl RestorePlan {
         &self.doubts
     }
 
-    /// True if all records of the chosen copy were replayed as in a controller. Without the feature `image`, none is.
+    /// True if all records of the chosen copy were replayed as in a controller.
     pub fn is_replayed(&self) -> bool {
         self.is_replayed
     }
@@ -93,10 +92,7 @@ impl RestorePlan {
     pub fn is_host_guessed(&self) -> bool {
         self.is_host_guessed
     }
-}
 
-#[cfg(feature = "image")]
-impl RestorePlan {
     /// The state of the chosen copy, before the records of the restore. `None` if its records could not be replayed.
     pub fn image(&self) -> Option<&kraftlog_image::Image> {
         self.state.image()

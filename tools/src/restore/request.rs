@@ -76,30 +76,22 @@ pub struct RestoreRequest {
     ///
     /// A survey says nothing about the metadata log of its broker. If that has survived, name it among the copies, or put it into
     /// [`elsewhere`](RestoreRequest::elsewhere): it may have newer configs, users, and ACLs.
-    #[cfg(feature = "image")]
     pub surveys: std::sync::Arc<[crate::offline::Survey]>,
     /// The answers to the doubts of that fit.
-    #[cfg(feature = "image")]
     pub choices: super::fit::FitChoices,
     /// Brokers that the caller knows. The fit needs their surveys, also if no copy has them.
-    #[cfg(feature = "image")]
     pub other_brokers: Vec<kraftlog_core::NodeId>,
     /// An earlier point, or no copy at all.
-    #[cfg(feature = "image")]
     pub source: super::source::RestoreSource,
     /// The absolute path of the file of `config`. The script that ends the suspension of settings connects with it.
-    #[cfg(feature = "image")]
     pub config_file: Option<PathBuf>,
     /// The absolute path of the program `kraftlog`, for the same script. Without it, the script searches `PATH`.
-    #[cfg(feature = "image")]
     pub program: Option<PathBuf>,
     /// Where the metadata log of each broker with a report ends.
-    #[cfg(feature = "image")]
     pub(super) broker_ends: BTreeMap<i32, (Epoch, Offset)>,
     /// The judgements of the directories that have lost the end of their log, or all of it.
     pub(super) lost: Vec<NodeReport>,
     /// The judgements of the copies that could be read but cannot be used, by their paths.
-    #[cfg(feature = "image")]
     pub(super) unusable: BTreeMap<PathBuf, NodeReport>,
 }
 
@@ -147,22 +139,14 @@ impl RestoreRequest {
             histories: BTreeMap::new(),
             lost_ends: BTreeMap::new(),
             lost_epochs: BTreeMap::new(),
-            #[cfg(feature = "image")]
             surveys: Default::default(),
-            #[cfg(feature = "image")]
             choices: Default::default(),
-            #[cfg(feature = "image")]
             other_brokers: Vec::new(),
-            #[cfg(feature = "image")]
             source: Default::default(),
-            #[cfg(feature = "image")]
             config_file: None,
-            #[cfg(feature = "image")]
             program: None,
-            #[cfg(feature = "image")]
             broker_ends: BTreeMap::new(),
             lost: judgements.lost,
-            #[cfg(feature = "image")]
             unusable: judgements.unusable,
         })
     }
@@ -179,15 +163,11 @@ impl RestoreRequest {
 
     /// The cluster of each survey, with a name for messages.
     pub(super) fn surveyed_clusters(&self) -> Vec<(String, String)> {
-        #[cfg(feature = "image")]
-        return self
-            .surveys
+        self.surveys
             .iter()
             .filter(|survey| !survey.cluster_id.is_empty())
             .map(|survey| (format!("broker {}", survey.node_id), survey.cluster_id.clone()))
-            .collect();
-        #[cfg(not(feature = "image"))]
-        Vec::new()
+            .collect()
     }
 
     /// The copies that can be used, newest first.

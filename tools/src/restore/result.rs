@@ -1,6 +1,5 @@
 //! Judges the log that a restore would leave: the records before the first write, and the bytes before they replace anything.
 
-#[cfg(feature = "image")]
 use super::copy::LogCopy;
 use super::error::RestoreError;
 use crate::offline::judge::node;
@@ -18,14 +17,12 @@ pub(super) struct Replayed {
     pub(super) doubt: Option<Finding>,
 }
 
-#[cfg(feature = "image")]
 impl Replayed {
     pub(super) const COMPLETE: Replayed = Replayed { is_complete: true, doubt: None };
 }
 
 /// Refuses a copy on which a Kafka controller would stop. The records that a restore appends fit every state that has metadata.
 /// The image is that of the last record.
-#[cfg(feature = "image")]
 pub(super) async fn replay(
     disk: &dyn Disk,
     copy: &LogCopy,

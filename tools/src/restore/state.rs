@@ -2,21 +2,14 @@
 
 use super::copy::LogCopy;
 use super::error::RestoreError;
-#[cfg(feature = "image")]
 use super::request::RestoreRequest;
 use super::result::Replayed;
-#[cfg(feature = "image")]
 use super::source::Rebuild;
-#[cfg(feature = "image")]
 use super::{result, snapshot_state};
-#[cfg(feature = "image")]
 use crate::offline::Point;
-#[cfg(feature = "image")]
 use kraftlog_core::Offset;
-#[cfg(feature = "image")]
 use kraftlog_image::Image;
 use kraftlog_io::Disk;
-#[cfg(feature = "image")]
 use std::ops::Range;
 use std::path::Path;
 
@@ -26,25 +19,17 @@ pub(super) enum RestoredState {
     /// The files of the copy end with it, but their records were not replayed.
     NotReplayed,
     /// The files of the copy end with it.
-    #[cfg(feature = "image")]
     Replayed(Image),
     /// No files end with it: it is that of an earlier point, or of a new cluster.
-    #[cfg(feature = "image")]
     Made { image: Image, split_batch: Option<Range<Offset>> },
 }
 
-#[cfg_attr(not(feature = "image"), expect(unused_variables, reason = "only an image needs the arguments"))]
 impl RestoredState {
-    /// Takes the state at the end of a copy. Without the feature `image`, no record is replayed.
+    /// Takes the state at the end of a copy.
     pub(super) async fn replay(&mut self, disk: &dyn Disk, copy: &LogCopy) -> Result<Replayed, RestoreError> {
-        #[cfg(feature = "image")]
-        {
-            let (replayed, image) = result::replay(disk, copy).await?;
-            *self = image.map_or(RestoredState::NotReplayed, RestoredState::Replayed);
-            Ok(replayed)
-        }
-        #[cfg(not(feature = "image"))]
-        Ok(Replayed::default())
+        let (replayed, image) = result::replay(disk, copy).await?;
+        *self = image.map_or(RestoredState::NotReplayed, RestoredState::Replayed);
+        Ok(replayed)
     }
 
     /// Writes the state as a snapshot. Returns false, and writes nothing, if it is in the files of the copy.
@@ -56,20 +41,14 @@ impl RestoredState {
         now_ms: i64,
     ) -> Result<bool, RestoreError> {
         match self {
-            RestoredState::NotReplayed => Ok(false),
-            #[cfg(feature = "image")]
-            RestoredState::Replayed(_) => Ok(false),
-            #[cfg(feature = "image")]
+            RestoredState::NotReplayed | RestoredState::Replayed(_) => Ok(false),
             RestoredState::Made { image, .. } => {
                 snapshot_state::write(disk, copy, image, to, now_ms).await?;
                 Ok(true)
             }
         }
     }
-}
 
-#[cfg(feature = "image")]
-impl RestoredState {
     /// Takes the state at a point, and returns the copy as if it ended there.
     pub(super) async fn go_back(
         &mut self,

@@ -1,37 +1,24 @@
 //! The five ways of a restore, each from its request to its plan. Everything that can be refused is refused here, before the first write.
 
-#[cfg(feature = "image")]
 use super::branches::BranchEnds;
 use super::choice::{self, Extent};
-#[cfg(feature = "image")]
 use super::copy::LogCopy;
 use super::error::RestoreError;
-#[cfg(feature = "image")]
 use super::fitted::FitRequest;
 use super::fitting::Fitting;
-#[cfg(feature = "image")]
 use super::later::Later;
-#[cfg(feature = "image")]
 use super::not_understood::refuse_incomplete_state;
 use super::plan::RestorePlan;
 use super::planner::{Decision, Numbers, Planner, refuse_needless, refuse_needless_for_only_voter};
 use super::quorum::QuorumKind;
-#[cfg(feature = "image")]
 use super::repetition::check_repetition;
 use super::request::RestoreRequest;
-#[cfg(feature = "image")]
 use super::result::Replayed;
-#[cfg(feature = "image")]
 use super::source::{Rebuild, RestoreSource};
 use super::static_join;
-#[cfg(feature = "image")]
 use super::unused_fit::{go_back_in_cluster, refuse_left_out, sources_of_point, unused_fit_start};
-use crate::offline::Progress;
-#[cfg(feature = "image")]
-use crate::offline::{Point, StateError};
-#[cfg(feature = "image")]
+use crate::offline::{Point, Progress, StateError};
 use kraftlog_core::node::ProcessRole;
-#[cfg(feature = "image")]
 use kraftlog_image::Image;
 use kraftlog_io::Disk;
 
@@ -42,18 +29,14 @@ enum Way {
     /// The restored log of another controller of a static quorum, unchanged.
     Join,
     /// A copy, made to fit the disks of the brokers.
-    #[cfg(feature = "image")]
     Surveys,
     /// An earlier state of a copy, made to fit the disks.
-    #[cfg(feature = "image")]
     Earlier(Point),
     /// The state of a new cluster, made to fit the disks. It needs no copy.
-    #[cfg(feature = "image")]
     Rebuild(Rebuild),
 }
 
 impl Way {
-    #[cfg(feature = "image")]
     fn of(request: &RestoreRequest) -> Result<Way, RestoreError> {
         let has_surveys = !request.surveys.is_empty() || request.choices != Default::default();
 
@@ -66,11 +49,6 @@ impl Way {
             RestoreSource::At(point) => Way::Earlier(*point),
             RestoreSource::Rebuild(rebuild) => Way::Rebuild(rebuild.clone()),
         })
-    }
-
-    #[cfg(not(feature = "image"))]
-    fn of(request: &RestoreRequest) -> Result<Way, RestoreError> {
-        Ok(if request.join { Way::Join } else { Way::Copy })
     }
 }
 
@@ -116,11 +94,8 @@ impl RestorePlan {
         match Way::of(request)? {
             Way::Copy => planner.copy().await,
             Way::Join => planner.join().await,
-            #[cfg(feature = "image")]
             Way::Surveys => planner.surveys().await,
-            #[cfg(feature = "image")]
             Way::Earlier(point) => planner.earlier(point).await,
-            #[cfg(feature = "image")]
             Way::Rebuild(rebuild) => planner.rebuild(&rebuild).await,
         }
     }
@@ -199,10 +174,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         let directory_id = self.fitting.new_directory_id().unwrap_or(directory_id);
         Ok(RestorePlan { is_join: true, ..self.finish(decision, numbers, directory_id)? })
     }
-}
 
-#[cfg(feature = "image")]
-impl<R: FnMut() -> u64> Planner<'_, R> {
     async fn surveys(mut self) -> Result<RestorePlan, RestoreError> {
         let Planner { disk, request, .. } = self;
         let whole = choice::choose(disk, request, Extent::Whole).await?;
@@ -321,7 +293,6 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
 }
 
 /// Refuses a fit that would break a static quorum. Returns true if this node has the result of this fit already.
-#[cfg(feature = "image")]
 async fn check_fit(
     disk: &dyn Disk,
     request: &RestoreRequest,

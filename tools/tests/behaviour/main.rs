@@ -14,8 +14,6 @@ mod restore;
 mod restore_evidence;
 mod restore_faults;
 mod restore_join;
-#[cfg(feature = "image")]
 mod restore_risks;
 mod restore_static;
-#[cfg(feature = "image")]
 mod start_check;

@@ -13,7 +13,6 @@
 //! - A restore accepts a copy that lacks whole segments before its newest snapshot, because the snapshot replaces their records.
 
 mod bootstrap_file;
-#[cfg(feature = "image")]
 mod deep;
 mod epochs;
 pub(crate) mod identity;
@@ -25,7 +24,6 @@ pub(crate) mod node;
 pub(crate) mod partitions;
 mod records;
 mod refusal;
-#[cfg(feature = "image")]
 mod same_state;
 pub(crate) mod segments;
 pub(super) mod snapshots;

@@ -174,7 +174,6 @@ async fn check_log(
     }
     report.add_all(log.records.unfinished_migration());
     report.add_all(log.records.no_metadata_version());
-    #[cfg(feature = "image")]
     if job.options.deep {
         super::deep::check(job, &log, replacement, report).await?;
     }

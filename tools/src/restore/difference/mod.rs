@@ -1,13 +1,12 @@
 //! What an older copy lacks, compared with a newer one. The result has names, but no values, which may be secret.
 //!
-//! `by_image` compares the two images. `by_records` stands in where there is no image: without the feature `image`, and for records
-//! that cannot be replayed. Both give `changes`.
+//! `by_image` compares the two images. `by_records` stands in for records that cannot be replayed.
+//! Both give `changes`.
 
-#[cfg(feature = "image")]
 mod by_image;
 mod by_records;
 mod changes;
-#[cfg(all(test, feature = "image"))]
+#[cfg(test)]
 mod tests;
 
 use super::copy::LogCopy;
@@ -15,8 +14,6 @@ use super::error::CopyError;
 use super::missing::Missing;
 use super::state::RestoredState;
 use crate::offline::Relation;
-use changes::Changes;
-use kraftlog_core::Offset;
 use kraftlog_io::Disk;
 
 /// Compares two copies. `state` is that of the older one.
@@ -35,7 +32,7 @@ pub(super) async fn difference(
     });
     let own_start = restore.map(|restore| restore.copy_end);
 
-    let mut changes = match from_images(disk, newer, own_start, state).await {
+    let mut changes = match by_image::compare(disk, newer, own_start, state.image()).await {
         Some(changes) => changes,
         None => by_records::compare(disk, newer, own_start, older).await?,
     };
@@ -61,19 +58,4 @@ pub(super) async fn difference(
         deleted_topics: changes.deleted_topics.into_iter().collect(),
         changed_partitions: changes.changed_partitions,
     })
-}
-
-#[cfg(feature = "image")]
-async fn from_images(
-    disk: &dyn Disk,
-    newer: &LogCopy,
-    own_start: Option<Offset>,
-    state: &RestoredState,
-) -> Option<Changes> {
-    by_image::compare(disk, newer, own_start, state.image()).await
-}
-
-#[cfg(not(feature = "image"))]
-async fn from_images(_: &dyn Disk, _: &LogCopy, _: Option<Offset>, _: &RestoredState) -> Option<Changes> {
-    None
 }
