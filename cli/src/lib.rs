@@ -17,6 +17,10 @@ mod commands;
 mod options;
 mod views;
 
+#[cfg(fuzzing)]
+#[doc(hidden)]
+pub use commands::dump_for_fuzzing;
+
 use base::command_line::{self, exit_codes};
 use base::exit::Exit;
 use base::output::{self, Output, OutputFormat};

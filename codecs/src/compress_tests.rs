@@ -148,19 +148,6 @@ fn no_memory_is_allocated_for_the_size_in_a_snappy_block() {
     assert!(out.capacity() < 4096, "{} bytes", out.capacity());
 }
 
-#[cfg(feature = "zstd")]
-#[test]
-fn zstd_content_of_many_blocks_is_complete() {
-    let content: Vec<u8> = (0..2_000_000u32).map(|i| (i / 1000) as u8).collect();
-    let input = ::zstd::bulk::compress(&content, 3).unwrap();
-    assert!(input.len() * 4 < content.len());
-    let mut out = vec![1];
-    assert_eq!(decompress(Compression::Zstd, &input, content.len(), &mut out), Ok(()));
-    assert!(out[1..] == content);
-    let result = decompress(Compression::Zstd, &input, content.len() - 1, &mut out);
-    assert_eq!(result, Err(DecodeError::DecompressedTooLong));
-}
-
 #[cfg(feature = "gzip")]
 #[test]
 fn a_gzip_bomb_stops_at_the_limit() {

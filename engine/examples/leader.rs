@@ -9,6 +9,11 @@ use kraftlog::node::{Node, NodeConfig};
 use kraftlog::{Epoch, NodeId, Replayed};
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
+    // The argument can be the server.properties of node 1, with empty directories.
+    if let Some(file) = std::env::args_os().nth(1) {
+        return lead(NodeConfig::from_properties(&Properties::parse(&std::fs::read(file)?)?)?);
+    }
+
     let temporary = tempfile::tempdir()?;
     let path = temporary.path().join("controller");
     // The content of server.properties.
@@ -25,7 +30,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     lead(NodeConfig::from_properties(&properties)?)
 }
 
-pub(crate) fn lead(config: NodeConfig) -> Result<(), Box<dyn std::error::Error>> {
+fn lead(config: NodeConfig) -> Result<(), Box<dyn std::error::Error>> {
     // The work of `kraftlog format --standalone`.
     let mut request = FormatRequest::new(config.clone(), "Jk01gj4RQRegVl2GLqYuTg");
     request.quorum = QuorumArgument::Standalone;

@@ -2,14 +2,11 @@
 #![no_main]
 
 use arbitrary::{Arbitrary, Result, Unstructured};
+use kraftlog_tests::differential::{
+    Input, InputRecord, kraft_input, read_by_them, read_by_us, written_by_us,
+};
 use libfuzzer_sys::fuzz_target;
 use std::collections::BTreeMap;
-
-#[path = "../../tests/tests/across/differential_batch.rs"]
-#[allow(dead_code)]
-mod batch;
-
-use batch::{Input, InputRecord, kraft_input, read_by_them, read_by_us, written_by_us};
 
 #[derive(Debug)]
 struct Valid(Input);

@@ -2,7 +2,7 @@
 //! every acknowledged append is there, no refused one is, and the node can start again.
 #![no_main]
 
-use kraftlog_fuzz::crash::program;
+use kraftlog_tests::crash::program;
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {

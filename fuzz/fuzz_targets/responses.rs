@@ -1,23 +1,7 @@
-//! The responses that an observer and a revert decode: bytes after a response do not change it, and a host name is safe to print.
+//! The responses that an observer and a revert decode.
+//! That code is private, so the checks are in its crate.
 #![no_main]
 
-#[allow(dead_code, unused_imports, reason = "the requests are not fuzzed")]
-#[path = "../../replica/src/wire/mod.rs"]
-mod wire;
-
 use libfuzzer_sys::fuzz_target;
-use wire::{Api, Response, decode};
 
-fuzz_target!(|bytes: &[u8]| {
-    let Some(id) = bytes.first_chunk().copied().map(i32::from_be_bytes) else { return };
-    let (frame, longer) = (bytes.to_vec().into(), [bytes, b"more"].concat().into());
-    let sasl = [Api::SaslHandshake, Api::SaslAuthenticate];
-    let raft = [Api::Versions, Api::Fetch, Api::FetchSnapshot, Api::DescribeQuorum, Api::DescribeCluster];
-    for api in raft.into_iter().chain(sasl).chain(Api::ALTERING) {
-        let Ok(response) = decode(api, id, &frame) else { continue };
-        if let Response::NotLeader(Some(address)) = &response {
-            assert!(address.to_string().bytes().all(|byte| byte.is_ascii_graphic()));
-        }
-        assert_eq!(decode(api, id, &longer), Ok(response));
-    }
-});
+fuzz_target!(|bytes: &[u8]| kraftlog_replica::fuzzing::responses(bytes));

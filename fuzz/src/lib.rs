@@ -4,10 +4,6 @@
 pub mod broker;
 pub mod broker_examples;
 pub mod checksums;
-/// The model of a node from the crash tests, and its histories as bytes: `crash::program`.
-#[path = "../../tests/src/crash/mod.rs"]
-#[allow(dead_code, unexpected_cfgs)]
-pub mod crash;
 pub mod dir;
 pub mod fit;
 pub mod open;

@@ -17,6 +17,9 @@ mod directory;
 mod driver;
 mod earlier;
 mod error;
+#[cfg(fuzzing)]
+#[doc(hidden)]
+pub mod fuzzing;
 #[cfg(test)]
 mod golden;
 mod images;

@@ -1,10 +1,13 @@
 //! What the tests across the crates share.
 
 pub mod crash;
+#[cfg(feature = "differential")]
+pub mod differential;
 pub mod fit;
 pub mod fixtures;
 pub mod image;
 pub mod leader;
+pub mod support;
 pub mod without_uring;
 
 /// The examples of the README, so that they run.

@@ -23,6 +23,9 @@ mod shell;
 mod verify;
 mod version_mapping;
 
+#[cfg(fuzzing)]
+pub use dump::fuzzing::dump_for_fuzzing;
+
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::Output;
 use crate::options::config;

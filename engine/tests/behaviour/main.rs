@@ -5,8 +5,10 @@
 #![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
 #![allow(clippy::disallowed_methods, reason = "tests prepare files without the engine")]
 
+use kraftlog_tests::support;
+
 #[macro_use]
-mod support;
+mod back_ends;
 
 mod activation;
 mod after_close;
@@ -87,7 +89,6 @@ mod power_cut_in_sync;
 mod prepared_space;
 mod quorum;
 #[cfg(target_os = "linux")]
-#[path = "../../../tests/released-api/paths.rs"]
 #[rustfmt::skip]
 mod released_paths;
 mod removed_files;

@@ -5,6 +5,8 @@
 
 mod client_certificate;
 mod config;
+#[cfg(fuzzing)]
+pub(crate) mod fuzzing;
 mod hooks;
 mod jaas;
 mod java;

@@ -33,20 +33,15 @@ pub mod exhaustive;
 mod expect;
 pub mod faults;
 pub mod identity;
-#[cfg(feature = "image")]
 pub mod loader;
 pub mod mistakes;
 mod moment;
 mod node;
 pub mod program;
-#[cfg(feature = "image")]
 pub mod quorum;
 pub mod random;
-#[cfg(feature = "image")]
 pub mod repair;
 mod report;
-#[path = "../../../engine/tests/behaviour/support/wrapped.rs"]
-mod wrapped;
 mod wrong_disk;
 
 pub use report::{Tally, Violation};

@@ -7,7 +7,7 @@
 //! disk unchanged.
 
 use super::mistakes::{Covers, Mistake, Wrong};
-use super::wrapped::{Appended, Layer, Step, Written, with_layer, wrap_lanes};
+use crate::support::wrapped::{Appended, Layer, Step, Written, with_layer, wrap_lanes};
 use bytes::{Bytes, BytesMut};
 use kraftlog_io::disk::parent;
 use kraftlog_io::error::Result;

@@ -27,7 +27,7 @@ const ALLOWED: [(&str, &[&str]); 14] = [
             "kraftlog-replica",
         ],
     ),
-    ("kraftlog-tests", &["kraftlog", "kraftlog-codecs", "kraftlog-image", "kraftlog-io"]),
+    ("kraftlog-tests", &["kraftlog", "kraftlog-codecs", "kraftlog-image", "kraftlog-io", "kraftlog-not-run"]),
     ("kraftlog-kafka-node", &["kraftlog-core"]),
     ("kraftlog-voter", &["kraftlog-core"]),
     ("kraftlog-benches", &["kraftlog", "kraftlog-codecs", "kraftlog-image", "kraftlog-io"]),

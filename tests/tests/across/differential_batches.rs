@@ -3,9 +3,10 @@
 //!
 //! A run prints its seed. `KRAFTLOG_SEED=<number>` repeats it, `PROPTEST_CASES` sets the number of cases.
 
-use crate::differential_batch as batch;
-use batch::{Header, Input, InputRecord, kraft_input, read_by_them, read_by_us, written_by_us};
 use kraftlog_codecs::batch::Batches;
+use kraftlog_tests::differential::{
+    Header, Input, InputRecord, kraft_input, read_by_them, read_by_us, written_by_us,
+};
 use kraftlog_tests::fixtures;
 use proptest::collection::{btree_map, vec};
 use proptest::option;

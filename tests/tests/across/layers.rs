@@ -76,7 +76,7 @@ const LAYERS: [(&str, &[&str]); 9] = [
             "security config status directory",
             "protocol net images earlier checksums",
             "copy driver observer",
-            "revert",
+            "revert fuzzing",
             "lib",
             "golden oracle simulation",
         ],

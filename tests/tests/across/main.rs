@@ -3,8 +3,8 @@
 mod bounded;
 mod dependencies;
 mod deploy;
-mod differential_batch;
 mod differential_batches;
+mod differential_zstd;
 mod fixtures_codecs;
 mod format_doc;
 #[cfg(target_os = "linux")]

@@ -11,14 +11,11 @@ pub(crate) mod acknowledged;
 pub(crate) mod child;
 pub(crate) mod loop_disk;
 pub(crate) mod node;
-#[path = "../../../engine/tests/behaviour/support/way.rs"]
-mod way;
 
-pub(crate) use way::Way;
+pub(crate) use kraftlog_tests::support::{Way, chain};
 
 use kraftlog::io::{BackendError, rt};
 use kraftlog::{LogConfig, MetadataDir, MetadataLog, OpenError, OpenReport};
-use std::error::Error;
 use std::path::Path;
 
 /// Small segments, so that a node is also stopped while it rolls.
@@ -48,18 +45,6 @@ pub(crate) fn try_open(
 pub(crate) fn open(dir: &Path, way: Way, context: &str) -> (MetadataLog, OpenReport) {
     try_open(dir, way, SEGMENT_BYTES_MAX)
         .unwrap_or_else(|error| panic!("the log does not open: {}; {context}", chain(&error)))
-}
-
-/// The message of an error and of all its causes.
-pub(crate) fn chain(error: &dyn Error) -> String {
-    let mut text = error.to_string();
-    let mut cause = error.source();
-    while let Some(next) = cause {
-        text.push_str(": ");
-        text.push_str(&next.to_string());
-        cause = next.source();
-    }
-    text
 }
 
 /// A number from the environment.

@@ -3,12 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
 #![allow(clippy::disallowed_methods, reason = "tests prepare files without the engine")]
 
-// The support module knows the engine by this name.
-extern crate kraftlog_core as kraftlog;
-
-#[allow(unused, reason = "the tests of the engine use the rest")]
-#[path = "../../../engine/tests/behaviour/support/mod.rs"]
-mod support;
+use kraftlog_tests::support;
 
 mod restore;
 mod restore_evidence;

@@ -12,6 +12,8 @@ mod batches;
 mod content;
 mod fields;
 mod files;
+#[cfg(fuzzing)]
+pub(super) mod fuzzing;
 mod index;
 mod input;
 mod json;

@@ -27,10 +27,6 @@ pub(crate) enum Command {
         /// The `server.properties` of the node.
         config: PathBuf,
     },
-    Example {
-        /// The `server.properties` of the node.
-        config: PathBuf,
-    },
     /// `log` copies the log of the leader.
     Follow {
         log: NodeDir,
@@ -96,7 +92,7 @@ pub(crate) struct JoinCommand {
 const USAGE: &str = "usage: interop-node open DIR | hold DIR | histories DIR | fits DIR | \
     write DIR --node ID --directory UUID --topic NAME [--wait] [--abort] | \
     activate CONFIG | follow DIR ID LEADER-DIR LEADER-ID | diverge DIR ID VOTER-DIR VOTER-ID | \
-    join PROPERTIES CONTROLLER... | compact CONFIG | example CONFIG | \
+    join PROPERTIES CONTROLLER... | compact CONFIG | \
     lead CONFIG STEP... | same-bytes DIR DIR END | \
     judge DIR --differences FILE --seeds FIRST..END --operations COUNT -- KAFKA...";
 
@@ -119,7 +115,6 @@ impl Command {
             }
             "activate" => Ok(Command::Activate { config: dir }),
             "compact" => Ok(Command::Compact { config: dir }),
-            "example" => Ok(Command::Example { config: dir }),
             "write" => {
                 let (mut node, mut directory, mut topic) = (None, None, None);
                 let (mut wait, mut abort) = (false, false);

@@ -7,7 +7,6 @@
 //!   last append, and continues when standard input ends. With `--abort` it ends without a close, as if killed.
 //! - `activate CONFIG`: starts the only voter of a new, formatted cluster, which writes the bootstrap records.
 //! - `compact CONFIG`: leads the next epoch, writes a snapshot with the loader, and cleans the log.
-//! - `example CONFIG`: runs the leader of the crate's front page.
 //! - `follow DIR ID LEADER-DIR LEADER-ID`: copies the log of another node, and truncates what that node does not have.
 //! - `diverge DIR ID VOTER-DIR VOTER-ID`: is elected with the vote of another node, and appends what nobody copies.
 //! - `histories DIR`: writes random histories into DIR, and prints the digests of their images.
@@ -30,9 +29,6 @@ mod histories;
 mod join;
 mod judge;
 mod lead;
-#[expect(dead_code, reason = "its `main` uses a temporary directory")]
-#[path = "../../../../engine/examples/leader.rs"]
-mod leader;
 mod summary;
 mod topic;
 mod write;
@@ -90,7 +86,6 @@ fn run(command: &Command) -> Result<(), Box<dyn Error>> {
         }
         Command::Activate { config } => print(&activate::activate(config)?),
         Command::Compact { config } => print(&compact::compact(config)?),
-        Command::Example { config } => leader::lead(activate::read_config(config)?),
         Command::Follow { log, leader } => {
             with_both(log, leader, |ours, theirs| follow::follow(ours, theirs, NodeId(leader.node)))
         }

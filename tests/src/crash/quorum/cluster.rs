@@ -6,7 +6,7 @@ use super::setup::{self, Setup};
 use super::world::{Clock, World};
 use super::writes::Writes;
 use super::{election, replication, snapshots, subscriber};
-use crate::crash::wrapped::{with_layer, wrap_lanes};
+use crate::support::wrapped::{with_layer, wrap_lanes};
 use kraftlog::node::StartOptions;
 use kraftlog::quorum::Member;
 use kraftlog::{EngineError, NodeId, Offset};

@@ -1,7 +1,7 @@
 //! Copies what a node writes to its segments. So the ledger knows each record, also those that the engine adds, before any node reads it.
 
 use super::records::{self, Decoded};
-use crate::crash::wrapped::{Appended, Layer, Step, Written};
+use crate::support::wrapped::{Appended, Layer, Step, Written};
 use bytes::{Bytes, BytesMut};
 use kraftlog_codecs::batch::Batches;
 use kraftlog_io::error::Result;

@@ -1,4 +1,4 @@
-//! The ways in which a log can append to a real disk. The tests in `tests/tests` include this file too.
+//! The ways in which a log can append to a real disk.
 
 use kraftlog_io::rt::block_on;
 use kraftlog_io::{BackendChoice, BackendError, BackendReport, LocalExecutor, Rt, ThreadRt};
@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock, mpsc};
 use tokio::task::{LocalSet, spawn_local};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Way {
+pub enum Way {
     Portable,
     Uring,
     TaskHelper,
@@ -15,7 +15,7 @@ pub(crate) enum Way {
 }
 
 impl Way {
-    pub(crate) fn choice(self) -> BackendChoice {
+    pub fn choice(self) -> BackendChoice {
         match self {
             Way::Portable | Way::TaskHelper => BackendChoice::Portable,
             Way::Uring => BackendChoice::Uring,
@@ -24,7 +24,7 @@ impl Way {
     }
 
     /// If this machine lacks the way, the test counts as not run.
-    pub(crate) fn is_available(self) -> bool {
+    pub fn is_available(self) -> bool {
         let reason = match self.open_rt(Path::new(".")) {
             Ok((_, report)) if self == Way::TaskUring && report.backend != "uring" => report.to_string(),
             Ok(_) => return true,
@@ -36,7 +36,7 @@ impl Way {
     }
 
     /// A runtime for a test that blocks. All such tests of a way with a task share one executor, on a thread of its own.
-    pub(crate) fn open_rt(self, dir: &Path) -> Result<(Arc<dyn Rt>, BackendReport), BackendError> {
+    pub fn open_rt(self, dir: &Path) -> Result<(Arc<dyn Rt>, BackendReport), BackendError> {
         static WITH_HELPER: OnceLock<LocalExecutor> = OnceLock::new();
         static WITH_RING: OnceLock<LocalExecutor> = OnceLock::new();
 
@@ -60,7 +60,7 @@ impl Way {
     }
 
     /// Runs `work` in a new executor on this thread, and then drops the executor.
-    pub(crate) fn run<T>(self, work: impl AsyncFnOnce(LocalExecutor) -> T) -> T {
+    pub fn run<T>(self, work: impl AsyncFnOnce(LocalExecutor) -> T) -> T {
         #[cfg(all(target_os = "linux", target_env = "gnu"))]
         if self == Way::TaskUring {
             return tokio_uring::start(async { work(LocalExecutor::tokio_uring()).await });

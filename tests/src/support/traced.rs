@@ -9,26 +9,26 @@ use std::sync::{Arc, Mutex};
 
 /// The steps in their order, and the step that fails.
 #[derive(Default)]
-pub(crate) struct Trace {
+pub struct Trace {
     steps: Mutex<Vec<String>>,
     fails: Mutex<Option<(&'static str, i32)>>,
 }
 
 impl Trace {
     /// The steps until now. Equal steps in a row count once.
-    pub(crate) fn steps(&self) -> Vec<String> {
+    pub fn steps(&self) -> Vec<String> {
         let mut steps = self.steps.lock().unwrap().clone();
         steps.dedup();
         steps
     }
 
     /// From now on, each step that begins with `step` fails with this error number of the operating system.
-    pub(crate) fn fail(&self, step: &'static str, errno: i32) {
+    pub fn fail(&self, step: &'static str, errno: i32) {
         *self.fails.lock().unwrap() = Some((step, errno));
     }
 
     /// No step fails any more.
-    pub(crate) fn repair(&self) {
+    pub fn repair(&self) {
         *self.fails.lock().unwrap() = None;
     }
 
@@ -43,7 +43,7 @@ impl Trace {
     }
 }
 
-pub(crate) fn traced_rt(inner: Arc<dyn Rt>, trace: Arc<Trace>) -> Arc<dyn Rt> {
+pub fn traced_rt(inner: Arc<dyn Rt>, trace: Arc<Trace>) -> Arc<dyn Rt> {
     wrap_lanes(inner, move |name, lane| {
         Ok(if name == "kraftlog-bulk" { with_layer(lane, Arc::clone(&trace)) } else { lane })
     })

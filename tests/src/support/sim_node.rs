@@ -12,27 +12,24 @@ use std::pin::{Pin, pin};
 use std::sync::{Arc, Mutex};
 use std::task::Poll;
 
-pub(crate) const DIR: &str = "/node";
+pub const DIR: &str = "/node";
 
-pub(crate) fn part(name: &str) -> PathBuf {
+pub fn part(name: &str) -> PathBuf {
     Path::new(DIR).join("__cluster_metadata-0").join(name)
 }
 
-pub(crate) fn machine(latency: Latency) -> Machine {
+pub fn machine(latency: Latency) -> Machine {
     let disk = SimDisk::new(FileSystem::Weak, 1);
     disk.make_dir(Path::new(DIR)).unwrap();
     Machine::with_disk(disk, latency, 1)
 }
 
-pub(crate) async fn try_open(
-    machine: &Machine,
-    config: LogConfig,
-) -> Result<(MetadataLog, OpenReport), OpenError> {
+pub async fn try_open(machine: &Machine, config: LogConfig) -> Result<(MetadataLog, OpenReport), OpenError> {
     try_open_in(machine, DIR, config).await
 }
 
 /// For machines with several nodes.
-pub(crate) async fn try_open_in(
+pub async fn try_open_in(
     machine: &Machine,
     dir: &str,
     config: LogConfig,
@@ -41,35 +38,35 @@ pub(crate) async fn try_open_in(
     MetadataLog::open(dir, config).await
 }
 
-pub(crate) async fn open(machine: &Machine) -> MetadataLog {
+pub async fn open(machine: &Machine) -> MetadataLog {
     try_open(machine, LogConfig::default()).await.unwrap_or_else(|error| panic!("{error}")).0
 }
 
 /// A new log that leads epoch 1.
-pub(crate) async fn leader(machine: &Machine) -> MetadataLog {
+pub async fn leader(machine: &Machine) -> MetadataLog {
     let log = open(machine).await;
     log.initialize_leader_epoch(Epoch(1)).await.unwrap();
     log
 }
 
-pub(crate) fn node_1() -> LogConfig {
+pub fn node_1() -> LogConfig {
     let mut config = LogConfig::default();
     config.node_id = Some(NodeId(1));
     config
 }
 
-pub(crate) fn state(epoch: i32, leader: Option<i32>, voted: Option<i32>) -> QuorumState {
+pub fn state(epoch: i32, leader: Option<i32>, voted: Option<i32>) -> QuorumState {
     let voted = voted.map(|id| Vote { id, directory_id: Uuid::ZERO });
     QuorumState { leader_id: leader, leader_epoch: epoch, voted, version_data: VersionData::V1 }
 }
 
 /// The bytes of all files. With this capacity, the disk is full.
-pub(crate) fn used_bytes(disk: &SimDisk) -> u64 {
+pub fn used_bytes(disk: &SimDisk) -> u64 {
     disk.files().values().map(|content| content.len() as u64).sum()
 }
 
 /// Runs two calls at once; the first is queued first.
-pub(crate) async fn both<A, B>(a: impl Future<Output = A>, b: impl Future<Output = B>) -> (A, B) {
+pub async fn both<A, B>(a: impl Future<Output = A>, b: impl Future<Output = B>) -> (A, B) {
     let (mut a, mut b) = (pin!(a), pin!(b));
     let (mut x, mut y) = (None, None);
     poll_fn(|context| {
@@ -90,10 +87,10 @@ pub(crate) async fn both<A, B>(a: impl Future<Output = A>, b: impl Future<Output
 }
 
 /// A part of what runs at once.
-pub(crate) type Work<'a> = Pin<Box<dyn Future<Output = ()> + 'a>>;
+pub type Work<'a> = Pin<Box<dyn Future<Output = ()> + 'a>>;
 
 /// As [`both`], for any number of calls.
-pub(crate) async fn together(mut work: Vec<Work<'_>>) {
+pub async fn together(mut work: Vec<Work<'_>>) {
     poll_fn(|context| {
         work.retain_mut(|one| one.as_mut().poll(context).is_pending());
         if work.is_empty() { Poll::Ready(()) } else { Poll::Pending }
@@ -102,7 +99,7 @@ pub(crate) async fn together(mut work: Vec<Work<'_>>) {
 }
 
 /// Polls a future once and drops it, as a timeout does.
-pub(crate) async fn begin_and_drop<A>(future: impl Future<Output = A>) {
+pub async fn begin_and_drop<A>(future: impl Future<Output = A>) {
     let mut future = pin!(future);
     poll_fn(|context| {
         assert!(future.as_mut().poll(context).is_pending());
@@ -112,7 +109,7 @@ pub(crate) async fn begin_and_drop<A>(future: impl Future<Output = A>) {
 }
 
 /// Runs work that needs a `Disk`.
-pub(crate) async fn in_lane<T: Send + 'static, F: Future<Output = T> + 'static>(
+pub async fn in_lane<T: Send + 'static, F: Future<Output = T> + 'static>(
     machine: &Machine,
     work: impl FnOnce(Arc<dyn Disk>) -> F + Send + 'static,
 ) -> T {
@@ -123,7 +120,7 @@ pub(crate) async fn in_lane<T: Send + 'static, F: Future<Output = T> + 'static>(
 }
 
 /// The disk before each step of `work` that changes something.
-pub(crate) fn disks_during(machine: &Machine, work: impl FnOnce()) -> Vec<SimDisk> {
+pub fn disks_during(machine: &Machine, work: impl FnOnce()) -> Vec<SimDisk> {
     let disks: Arc<Mutex<Vec<SimDisk>>> = Arc::default();
     let taken = Arc::clone(&disks);
     machine.disk().on_step(move |disk, step| {

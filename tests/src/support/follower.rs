@@ -5,21 +5,21 @@ use super::{append_from_leader, batch};
 use kraftlog::snapshot::{SnapshotBytes, SnapshotReceiveError, SnapshotReceiver, StoredSnapshot};
 use kraftlog::{Epoch, EpochEnd, Leader, MetadataLog, NodeId, SnapshotId};
 
-pub(crate) fn id(end_offset: i64, epoch: i32) -> SnapshotId {
+pub fn id(end_offset: i64, epoch: i32) -> SnapshotId {
     SnapshotId::new(end_offset, epoch)
 }
 
-pub(crate) fn leader(epoch: i32) -> Leader {
+pub fn leader(epoch: i32) -> Leader {
     Leader { node: NodeId(1), epoch: Epoch(epoch) }
 }
 
 /// The file of a snapshot with voter 7 and `records` records.
-pub(crate) fn file(id: SnapshotId, records: u16) -> Vec<u8> {
+pub fn file(id: SnapshotId, records: u16) -> Vec<u8> {
     snapshot_file(id, Some(7), records)
 }
 
 /// The parts of a file, as a leader sends them.
-pub(crate) fn parts(id: SnapshotId, file: &[u8]) -> Vec<SnapshotBytes> {
+pub fn parts(id: SnapshotId, file: &[u8]) -> Vec<SnapshotBytes> {
     let part = |(at, bytes): (usize, &[u8])| {
         SnapshotBytes::new(id, file.len() as u64, at as u64 * 100, bytes.to_vec().into())
     };
@@ -27,7 +27,7 @@ pub(crate) fn parts(id: SnapshotId, file: &[u8]) -> Vec<SnapshotBytes> {
 }
 
 /// Receives all parts of a snapshot from the leader of epoch 9.
-pub(crate) async fn begin(
+pub async fn begin(
     log: &MetadataLog,
     id: SnapshotId,
     file: &[u8],
@@ -40,7 +40,7 @@ pub(crate) async fn begin(
 }
 
 /// Receives a snapshot, which may replace the log.
-pub(crate) async fn receive(
+pub async fn receive(
     log: &MetadataLog,
     id: SnapshotId,
     file: &[u8],
@@ -49,14 +49,14 @@ pub(crate) async fn receive(
 }
 
 /// Appends batches with one record each, as a follower.
-pub(crate) async fn follow(log: &MetadataLog, epoch: i32, offsets: std::ops::Range<i64>) {
+pub async fn follow(log: &MetadataLog, epoch: i32, offsets: std::ops::Range<i64>) {
     for offset in offsets {
         append_from_leader(log, epoch, batch(offset, epoch, 1)).await;
     }
 }
 
 /// Everything that the log says about itself.
-pub(crate) fn described(log: &MetadataLog) -> String {
+pub fn described(log: &MetadataLog) -> String {
     let epochs: Vec<EpochEnd> = (0..6).map(|epoch| log.end_offset_for_epoch(Epoch(epoch))).collect();
     format!(
         "{:?} {:?} {:?} {:?} {epochs:?} {}",

@@ -14,12 +14,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Something that is to run beside others.
-pub(crate) type Client = Pin<Box<dyn Future<Output = ()> + Send>>;
+pub type Client = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 /// A directory of one test, on one back end.
-pub(crate) struct Place {
-    pub(crate) rt: Arc<dyn Rt>,
-    pub(crate) backend: BackendReport,
+pub struct Place {
+    pub rt: Arc<dyn Rt>,
+    pub backend: BackendReport,
     /// The directory.
     pub(super) dir: PathBuf,
     /// What is kept for as long as a place is on it.
@@ -35,14 +35,14 @@ pub(super) enum Ground {
 }
 
 impl Place {
-    pub(crate) fn new(way: Way) -> Place {
+    pub fn new(way: Way) -> Place {
         let temporary = tempfile::tempdir().expect("a temporary directory");
         let root = temporary.path().to_path_buf();
         let (rt, backend) = way.open_rt(&root).expect("the way is available");
         Place::on(Ground::Real(temporary), rt, backend, &root)
     }
 
-    pub(crate) fn simulated(seed: u64, latency: Latency) -> Place {
+    pub fn simulated(seed: u64, latency: Latency) -> Place {
         let machine = Machine::with_disk(SimDisk::new(FileSystem::Weak, seed), latency, seed);
         let (rt, backend) = (machine.rt(), machine.backend());
         Place::on(Ground::Sim(machine), rt, backend, Path::new("/"))
@@ -56,7 +56,7 @@ impl Place {
     }
 
     /// An empty directory beside the others on the same back end.
-    pub(crate) fn another(&self) -> Place {
+    pub fn another(&self) -> Place {
         self.count.set(self.count.get() + 1);
         let dir = self.dir.with_file_name(format!("node-{}", self.count.get()));
         let place = self.at(dir);
@@ -65,7 +65,7 @@ impl Place {
     }
 
     /// Another directory of the same back end that may be there.
-    pub(crate) fn at(&self, dir: PathBuf) -> Place {
+    pub fn at(&self, dir: PathBuf) -> Place {
         Place {
             rt: Arc::clone(&self.rt),
             backend: self.backend.clone(),
@@ -75,22 +75,22 @@ impl Place {
         }
     }
 
-    pub(crate) fn path(&self) -> &Path {
+    pub fn path(&self) -> &Path {
         &self.dir
     }
 
-    pub(crate) fn part(&self) -> PathBuf {
+    pub fn part(&self) -> PathBuf {
         self.dir.join("__cluster_metadata-0")
     }
 
-    pub(crate) fn segment(&self, base: i64) -> PathBuf {
+    pub fn segment(&self, base: i64) -> PathBuf {
         self.part().join(format!("{base:020}.log"))
     }
 
     // ---- running something
 
     /// Runs a future to its end. On a simulated machine nothing runs but in here.
-    pub(crate) fn run<T>(&self, future: impl Future<Output = T>) -> T {
+    pub fn run<T>(&self, future: impl Future<Output = T>) -> T {
         let mut answer = None;
         self.rt.block_on(std::pin::pin!(async { answer = Some(future.await) }));
         answer.expect("a runtime returns when the future is done")
@@ -98,7 +98,7 @@ impl Place {
 
     /// Runs clients beside each other until all are done: each on a thread of its own, or as tasks of the
     /// simulated machine, whose order the seed decides.
-    pub(crate) fn together(&self, clients: Vec<Client>) {
+    pub fn together(&self, clients: Vec<Client>) {
         let (started, answers): (Vec<Client>, Vec<_>) = clients
             .into_iter()
             .map(|client| {
@@ -126,7 +126,7 @@ impl Place {
     }
 
     /// Runs work on a lane of its own, with the lane's disk.
-    pub(crate) fn on_disk<T, F>(&self, work: impl FnOnce(Arc<dyn Disk>) -> F + Send + 'static) -> T
+    pub fn on_disk<T, F>(&self, work: impl FnOnce(Arc<dyn Disk>) -> F + Send + 'static) -> T
     where
         T: Send + 'static,
         F: Future<Output = T> + 'static,
@@ -142,7 +142,7 @@ impl Place {
     }
 
     /// Waits for something that only shows on the disk.
-    pub(crate) fn wait_until(&self, is_so: impl Fn() -> bool) {
+    pub fn wait_until(&self, is_so: impl Fn() -> bool) {
         while !is_so() {
             self.run(self.rt.sleep(Duration::from_millis(1)));
         }
@@ -157,32 +157,32 @@ impl Place {
 
     // ---- the log
 
-    pub(crate) fn try_lock(&self) -> Result<MetadataDir, DirError> {
+    pub fn try_lock(&self) -> Result<MetadataDir, DirError> {
         self.run(MetadataDir::with_rt(&self.dir, Arc::clone(&self.rt), self.backend.clone()))
     }
 
-    pub(crate) fn lock(&self) -> MetadataDir {
+    pub fn lock(&self) -> MetadataDir {
         self.try_lock().expect("the directory is free")
     }
 
-    pub(crate) fn try_open(&self, config: LogConfig) -> Result<(MetadataLog, OpenReport), OpenError> {
+    pub fn try_open(&self, config: LogConfig) -> Result<(MetadataLog, OpenReport), OpenError> {
         MetadataLog::open_blocking(self.lock(), config)
     }
 
     /// Waits until a log that was dropped has drained.
-    pub(crate) fn settle(&self) {
+    pub fn settle(&self) {
         drop(self.lock());
     }
 
-    pub(crate) fn open_with(&self, config: LogConfig) -> (MetadataLog, OpenReport) {
+    pub fn open_with(&self, config: LogConfig) -> (MetadataLog, OpenReport) {
         self.try_open(config).unwrap_or_else(|error| panic!("{}", chain(&error)))
     }
 
-    pub(crate) fn open(&self) -> (MetadataLog, OpenReport) {
+    pub fn open(&self) -> (MetadataLog, OpenReport) {
         self.open_with(LogConfig::default())
     }
 
-    pub(crate) fn refused(&self) -> OpenError {
+    pub fn refused(&self) -> OpenError {
         match self.try_open(LogConfig::default()) {
             Ok((_, report)) => panic!("opened: {report}"),
             Err(error) => error,

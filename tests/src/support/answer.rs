@@ -11,18 +11,18 @@ struct State<T> {
 }
 
 /// Gives the value. If it is dropped without one, the waiting test panics.
-pub(crate) struct Give<T>(Arc<Mutex<State<T>>>);
+pub struct Give<T>(Arc<Mutex<State<T>>>);
 
 /// Waits for the value.
-pub(crate) struct Answer<T>(Arc<Mutex<State<T>>>);
+pub struct Answer<T>(Arc<Mutex<State<T>>>);
 
-pub(crate) fn answer<T>() -> (Give<T>, Answer<T>) {
+pub fn answer<T>() -> (Give<T>, Answer<T>) {
     let state = Arc::new(Mutex::new(State { value: None, is_gone: false, waiting: None }));
     (Give(Arc::clone(&state)), Answer(state))
 }
 
 impl<T> Give<T> {
-    pub(crate) fn give(self, value: T) {
+    pub fn give(self, value: T) {
         self.0.lock().expect("nobody panics in here").value = Some(value);
     }
 }
@@ -40,7 +40,7 @@ impl<T> Drop for Give<T> {
 }
 
 impl<T> Answer<T> {
-    pub(crate) async fn get(self) -> T {
+    pub async fn get(self) -> T {
         poll_fn(|context| {
             let mut state = self.0.lock().expect("nobody panics in here");
             match state.value.take() {

@@ -1,4 +1,4 @@
-//! The wrapped runtime and the wrapped disk of all tests. The crash exploration (`tests/src/crash`) includes this file too.
+//! The wrapped runtime and the wrapped disk of all tests.
 //!
 //! A test implements [`Layer`] for the calls that it records or changes. All other calls go to the inner disk.
 
@@ -15,12 +15,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// What an append calls between its write and its sync.
-pub(crate) type Written<'a> = Option<Box<dyn FnOnce() + Send + 'a>>;
+pub type Written<'a> = Option<Box<dyn FnOnce() + Send + 'a>>;
 /// The result of an append.
-pub(crate) type Appended = std::result::Result<(), AppendSyncError>;
+pub type Appended = std::result::Result<(), AppendSyncError>;
 
 /// What a test puts between a lane and its disk. Each method gets the inner disk or file.
-pub(crate) trait Layer: Send + Sync + 'static {
+pub trait Layer: Send + Sync + 'static {
     fn open(
         &self,
         disk: &dyn Disk,
@@ -56,7 +56,7 @@ pub(crate) trait Layer: Send + Sync + 'static {
 }
 
 /// A call that changes the disk, as a value: it can be done now, later, twice, or never.
-pub(crate) enum Step {
+pub enum Step {
     Write(Arc<dyn File>, u64, Vec<Bytes>),
     /// With position and length.
     Allocate(Arc<dyn File>, Allocate, u64, u64),
@@ -74,7 +74,7 @@ pub(crate) enum Step {
 
 impl Step {
     /// The operation and the path that an error of this step names; for a rename, the old name.
-    pub(crate) fn subject(&self) -> (Op, &Path) {
+    pub fn subject(&self) -> (Op, &Path) {
         match self {
             Step::Write(file, ..) => (Op::Write, file.path()),
             Step::Allocate(file, ..) => (Op::Allocate, file.path()),
@@ -88,7 +88,7 @@ impl Step {
         }
     }
 
-    pub(crate) async fn take(&self, disk: &dyn Disk) -> Result<()> {
+    pub async fn take(&self, disk: &dyn Disk) -> Result<()> {
         match self {
             Step::Write(file, position, bufs) => file.write_at(*position, bufs.clone()).await,
             Step::Allocate(file, how, position, len) => file.allocate(*how, *position, *len).await,
@@ -107,7 +107,7 @@ impl Step {
 }
 
 /// A runtime that gives each lane, with its name, to `wrap` and starts the result. After an error, the lane does not start.
-pub(crate) fn wrap_lanes(
+pub fn wrap_lanes(
     inner: Arc<dyn Rt>,
     wrap: impl Fn(&str, LaneFn) -> Result<LaneFn> + Send + Sync + 'static,
 ) -> Arc<dyn Rt> {
@@ -115,7 +115,7 @@ pub(crate) fn wrap_lanes(
 }
 
 /// The lane, with a layer above its disk.
-pub(crate) fn with_layer(lane: LaneFn, layer: Arc<impl Layer>) -> LaneFn {
+pub fn with_layer(lane: LaneFn, layer: Arc<impl Layer>) -> LaneFn {
     Box::new(move |inner| lane(Arc::new(WrappedDisk { inner, layer })))
 }
 

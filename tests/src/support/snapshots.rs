@@ -5,13 +5,13 @@ use kraftlog::snapshot::{Head, SnapshotEncoder};
 use kraftlog::{Epoch, MetadataLog, Offset, SnapshotId};
 
 /// A record that contains a number: a FeatureLevelRecord for the feature "f" with that level.
-pub(crate) fn numbered(number: u16) -> Vec<u8> {
+pub fn numbered(number: u16) -> Vec<u8> {
     let [high, low] = number.to_be_bytes();
     vec![1, 12, 0, 2, b'f', high, low, 0]
 }
 
 /// A log in epoch 1 with `batches` batches of two records each, all durable and committed.
-pub(crate) fn lived(place: &Place, batches: u16) -> MetadataLog {
+pub fn lived(place: &Place, batches: u16) -> MetadataLog {
     let (log, _) = place.open();
     log.initialize_leader_epoch_blocking(Epoch(1)).unwrap();
     for batch in 0..batches {
@@ -24,7 +24,7 @@ pub(crate) fn lived(place: &Place, batches: u16) -> MetadataLog {
 }
 
 /// The file of a snapshot, as a leader has it.
-pub(crate) fn snapshot_file(id: SnapshotId, voter: Option<i32>, records: u16) -> Vec<u8> {
+pub fn snapshot_file(id: SnapshotId, voter: Option<i32>, records: u16) -> Vec<u8> {
     let kraft_version = i16::from(voter.is_some());
     let head = Head { last_contained_log_timestamp: 5, kraft_version, voters: voter.map(voters) };
     let mut file = Vec::new();
@@ -37,14 +37,14 @@ pub(crate) fn snapshot_file(id: SnapshotId, voter: Option<i32>, records: u16) ->
 }
 
 /// The names of snapshot files in the partition directory, with any suffix.
-pub(crate) fn checkpoint_names(place: &Place) -> Vec<String> {
+pub fn checkpoint_names(place: &Place) -> Vec<String> {
     let mut names = place.names(&place.part());
     names.retain(|name| name.contains(".checkpoint"));
     names
 }
 
 /// Commits the records before `id`, and writes a snapshot in whose middle are records.
-pub(crate) async fn commit_and_snapshot(log: &MetadataLog, id: SnapshotId) {
+pub async fn commit_and_snapshot(log: &MetadataLog, id: SnapshotId) {
     log.update_high_watermark(id.end_offset);
     let mut writer = log.create_snapshot(id).await.unwrap();
     writer.append(&[super::NO_OP; 100]).await.unwrap();

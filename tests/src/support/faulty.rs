@@ -9,25 +9,25 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread::ThreadId;
 
-pub(crate) type StepFilter = fn(&Step) -> bool;
+pub type StepFilter = fn(&Step) -> bool;
 
 /// What fails, switched while a test runs.
 #[derive(Default)]
-pub(crate) struct Faults {
+pub struct Faults {
     /// Writes and new files find no space.
-    pub(crate) full: AtomicBool,
+    pub full: AtomicBool,
     /// `append_and_sync` writes, then its sync fails.
-    pub(crate) sync_fails: AtomicBool,
+    pub sync_fails: AtomicBool,
     /// The first step for which this is true has an unknown outcome, as in a ring that stops.
-    pub(crate) loses_outcome: Mutex<Option<StepFilter>>,
+    pub loses_outcome: Mutex<Option<StepFilter>>,
     /// The files say that they prefer one step for write and sync, as with a ring.
-    pub(crate) prefers_one_step: AtomicBool,
+    pub prefers_one_step: AtomicBool,
     /// The next append waits for this before it writes.
-    pub(crate) before_append: Mutex<Option<BoxFuture<'static, ()>>>,
+    pub before_append: Mutex<Option<BoxFuture<'static, ()>>>,
     /// Bytes given out by `read_at`.
-    pub(crate) bytes_read: AtomicU64,
+    pub bytes_read: AtomicU64,
     /// The thread of the last append.
-    pub(crate) appended_by: Mutex<Option<ThreadId>>,
+    pub appended_by: Mutex<Option<ThreadId>>,
 }
 
 fn no_space(op: Op, path: &Path) -> IoError {
@@ -106,7 +106,7 @@ impl Layer for Faults {
 
 impl super::Place {
     /// Another directory, on a disk that can be made to fail.
-    pub(crate) fn faulty(&self) -> (super::Place, Arc<Faults>) {
+    pub fn faulty(&self) -> (super::Place, Arc<Faults>) {
         let faults = Arc::new(Faults::default());
         let mut place = self.another();
         let layer = Arc::clone(&faults);

@@ -6,14 +6,14 @@ use kraftlog_codecs::control::{ControlRecord, KRaftVersion};
 use std::path::Path;
 
 /// A NoOpRecord, as Kafka frames it.
-pub(crate) const NO_OP: [u8; 4] = [1, 20, 0, 0];
+pub const NO_OP: [u8; 4] = [1, 20, 0, 0];
 
 /// A batch of `count` NoOpRecords with a fixed timestamp.
-pub(crate) fn batch(base: i64, epoch: i32, count: usize) -> Vec<u8> {
+pub fn batch(base: i64, epoch: i32, count: usize) -> Vec<u8> {
     batch_at(base, epoch, count, 1_700_000_000_000)
 }
 
-pub(crate) fn batch_at(base: i64, epoch: i32, count: usize, timestamp: i64) -> Vec<u8> {
+pub fn batch_at(base: i64, epoch: i32, count: usize, timestamp: i64) -> Vec<u8> {
     let mut bytes = Vec::new();
     let mut builder = BatchBuilder::new(&mut bytes, BatchOptions::data(base, epoch, timestamp));
     for _ in 0..count {
@@ -24,7 +24,7 @@ pub(crate) fn batch_at(base: i64, epoch: i32, count: usize, timestamp: i64) -> V
 }
 
 /// A batch with one record of `len` bytes (a NoOpRecord with an unknown tagged field).
-pub(crate) fn big_batch(base: i64, epoch: i32, len: usize) -> Vec<u8> {
+pub fn big_batch(base: i64, epoch: i32, len: usize) -> Vec<u8> {
     let mut value = vec![1, 20, 0, 1, 100];
     let mut left = len - 10;
     loop {
@@ -45,12 +45,12 @@ pub(crate) fn big_batch(base: i64, epoch: i32, len: usize) -> Vec<u8> {
 }
 
 /// Voters that are only this node.
-pub(crate) fn voters(node: i32) -> VoterSet {
+pub fn voters(node: i32) -> VoterSet {
     VoterSet { voters: vec![Voter { id: node, ..Voter::default() }], ..VoterSet::default() }
 }
 
 /// A batch of two records, which sets kraft.version to 1 and the voters to this node.
-pub(crate) fn voters_batch(base: i64, epoch: i32, node: i32) -> Vec<u8> {
+pub fn voters_batch(base: i64, epoch: i32, node: i32) -> Vec<u8> {
     let mut bytes = Vec::new();
     let mut builder = BatchBuilder::new(&mut bytes, BatchOptions::control(base, epoch, 1_700_000_000_000));
     let version = KRaftVersion { kraft_version: 1, ..KRaftVersion::default() };
@@ -61,20 +61,20 @@ pub(crate) fn voters_batch(base: i64, epoch: i32, node: i32) -> Vec<u8> {
 }
 
 /// Leads an epoch and appends `batches` batches of one record, waiting for each.
-pub(crate) fn lead(log: &MetadataLog, epoch: i32, batches: usize) {
+pub fn lead(log: &MetadataLog, epoch: i32, batches: usize) {
     log.initialize_leader_epoch_blocking(Epoch(epoch)).expect("a new epoch");
     for _ in 0..batches {
         append(log, epoch, 1).durable_blocking().expect("durable");
     }
 }
 
-pub(crate) fn append(log: &MetadataLog, epoch: i32, count: usize) -> Ticket {
+pub fn append(log: &MetadataLog, epoch: i32, count: usize) -> Ticket {
     log.append_as_leader(Epoch(epoch), batch(0, epoch, count)).expect("queued")
 }
 
 /// A file of `tests/cases`, decoded.
-pub(crate) fn case(name: &str) -> Vec<u8> {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/cases").join(name);
+pub fn case(name: &str) -> Vec<u8> {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("cases").join(name);
     let text = std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     let hex: String = text.lines().filter(|line| !line.starts_with('#')).collect();
     hex.as_bytes()
@@ -84,7 +84,7 @@ pub(crate) fn case(name: &str) -> Vec<u8> {
 }
 
 /// Appends what the leader of `epoch` has sent, and waits until it is durable.
-pub(crate) async fn append_from_leader(log: &MetadataLog, epoch: i32, bytes: Vec<u8>) {
+pub async fn append_from_leader(log: &MetadataLog, epoch: i32, bytes: Vec<u8>) {
     let queued = log.append_as_follower(Epoch(epoch), bytes).unwrap();
     queued.ticket().unwrap().durable().await.unwrap();
 }

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 impl Place {
     /// The content of a file.
-    pub(crate) fn read(&self, path: &Path) -> Vec<u8> {
+    pub fn read(&self, path: &Path) -> Vec<u8> {
         self.find(path).unwrap_or_else(|| panic!("there is no {}", path.display()))
     }
 
@@ -21,19 +21,19 @@ impl Place {
         }
     }
 
-    pub(crate) fn read_text(&self, path: &Path) -> String {
+    pub fn read_text(&self, path: &Path) -> String {
         String::from_utf8(self.read(path)).expect("text")
     }
 
     /// Whether a file is there.
-    pub(crate) fn exists(&self, path: &Path) -> bool {
+    pub fn exists(&self, path: &Path) -> bool {
         match &*self.ground {
             Ground::Real(_) => path.exists(),
             Ground::Sim(machine) => machine.disk().read(path).is_some(),
         }
     }
 
-    pub(crate) fn len(&self, path: &Path) -> u64 {
+    pub fn len(&self, path: &Path) -> u64 {
         match &*self.ground {
             Ground::Real(_) => fs::metadata(path).expect("a file").len(),
             Ground::Sim(_) => self.read(path).len() as u64,
@@ -41,7 +41,7 @@ impl Place {
     }
 
     /// Permission bits; `None` on a simulated disk, where nobody is kept out by them.
-    pub(crate) fn mode(&self, path: &Path) -> Option<u32> {
+    pub fn mode(&self, path: &Path) -> Option<u32> {
         match &*self.ground {
             Ground::Real(_) => Some(fs::metadata(path).expect("a file").permissions().mode() & 0o7777),
             Ground::Sim(_) => None,
@@ -49,7 +49,7 @@ impl Place {
     }
 
     /// Puts a file in place, with the directories above it; it may replace one that is read-only.
-    pub(crate) fn write(&self, path: &Path, bytes: impl AsRef<[u8]>) {
+    pub fn write(&self, path: &Path, bytes: impl AsRef<[u8]>) {
         let bytes = bytes.as_ref();
         match &*self.ground {
             Ground::Real(_) => {
@@ -63,7 +63,7 @@ impl Place {
     }
 
     /// Changes bytes of a file that may be open.
-    pub(crate) fn patch(&self, path: &Path, position: usize, bytes: &[u8]) {
+    pub fn patch(&self, path: &Path, position: usize, bytes: &[u8]) {
         match &*self.ground {
             Ground::Real(_) => {
                 let file = File::options().write(true).open(path).expect("a file");
@@ -79,7 +79,7 @@ impl Place {
     }
 
     /// Cuts the end off a file that may be open.
-    pub(crate) fn truncate(&self, path: &Path, len: usize) {
+    pub fn truncate(&self, path: &Path, len: usize) {
         match &*self.ground {
             Ground::Real(_) => {
                 let file = File::options().write(true).open(path).expect("a file");
@@ -91,14 +91,14 @@ impl Place {
         }
     }
 
-    pub(crate) fn remove(&self, path: &Path) {
+    pub fn remove(&self, path: &Path) {
         match &*self.ground {
             Ground::Real(_) => fs::remove_file(path).expect("a file"),
             Ground::Sim(machine) => machine.disk().remove_file(path).expect("a file"),
         }
     }
 
-    pub(crate) fn make_dir(&self, path: &Path) {
+    pub fn make_dir(&self, path: &Path) {
         match &*self.ground {
             Ground::Real(_) => fs::create_dir_all(path).expect("directories"),
             Ground::Sim(machine) => machine.disk().make_dir(path).expect("directories"),
@@ -106,7 +106,7 @@ impl Place {
     }
 
     /// The names in a directory, sorted.
-    pub(crate) fn names(&self, dir: &Path) -> Vec<String> {
+    pub fn names(&self, dir: &Path) -> Vec<String> {
         let mut names: Vec<String> = match &*self.ground {
             Ground::Real(_) => fs::read_dir(dir)
                 .expect("a directory")
@@ -123,7 +123,7 @@ impl Place {
     }
 
     /// Every file with its content, for "nothing was changed".
-    pub(crate) fn everything(&self) -> Vec<(PathBuf, Vec<u8>)> {
+    pub fn everything(&self) -> Vec<(PathBuf, Vec<u8>)> {
         let mut all = match &*self.ground {
             Ground::Real(_) => tree(self.path()),
             Ground::Sim(machine) => {
@@ -136,7 +136,7 @@ impl Place {
     }
 
     /// A directory without a log again.
-    pub(crate) fn wipe(&self) {
+    pub fn wipe(&self) {
         self.settle();
         match &*self.ground {
             Ground::Real(_) => {
@@ -147,23 +147,23 @@ impl Place {
     }
 
     /// Puts a segment in place.
-    pub(crate) fn put_segment(&self, base: i64, bytes: &[u8]) {
+    pub fn put_segment(&self, base: i64, bytes: &[u8]) {
         self.write(&self.segment(base), bytes);
     }
 
-    pub(crate) fn read_segment(&self, base: i64) -> Vec<u8> {
+    pub fn read_segment(&self, base: i64) -> Vec<u8> {
         self.read(&self.segment(base))
     }
 
     /// Copies a plain tree of the real disk into the directory.
-    pub(crate) fn copy_in(&self, from: &Path) {
+    pub fn copy_in(&self, from: &Path) {
         for (path, bytes) in tree(from) {
             self.write(&self.path().join(path.strip_prefix(from).expect("a path below `from`")), bytes);
         }
     }
 
     /// Unpacks an archive of the real disk into the directory.
-    pub(crate) fn unpack(&self, archive: &Path) {
+    pub fn unpack(&self, archive: &Path) {
         let packed = File::open(archive).unwrap_or_else(|error| panic!("{}: {error}", archive.display()));
         let mut archive = tar::Archive::new(GzDecoder::new(packed));
         match &*self.ground {
@@ -188,7 +188,7 @@ impl Place {
     }
 
     /// Checks a checkpoint with the reader for files of the real disk.
-    pub(crate) fn verify(&self, path: &Path) -> Result<SnapshotSummary, SnapshotError> {
+    pub fn verify(&self, path: &Path) -> Result<SnapshotSummary, SnapshotError> {
         match &*self.ground {
             Ground::Real(_) => verify_file(path),
             Ground::Sim(_) => {

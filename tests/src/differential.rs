@@ -1,6 +1,8 @@
 //! One batch in two independent codecs: ours and that of the crate `kafka-protocol`. The test
 //! `differential_batches` and the fuzz target `differential` use this module.
 
+#![allow(missing_docs, reason = "the fields have the names of Kafka's batch format")]
+
 use bytes::{Bytes, BytesMut};
 use kafka_protocol::protocol::StrBytes;
 use kafka_protocol::records::{
@@ -14,54 +16,54 @@ use kraftlog_codecs::compress::{Compression, decompress};
 const UNPACKED_BYTES_MAX: usize = 64 << 20;
 
 /// A header of a record: key and value.
-pub(crate) type Header = (String, Option<Vec<u8>>);
+pub type Header = (String, Option<Vec<u8>>);
 
 /// A record, and the attributes of its batch.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Flat {
-    pub(crate) offset: i64,
-    pub(crate) timestamp: i64,
-    pub(crate) key: Option<Vec<u8>>,
-    pub(crate) value: Option<Vec<u8>>,
-    pub(crate) headers: Vec<Header>,
-    pub(crate) epoch: i32,
-    pub(crate) producer_id: i64,
-    pub(crate) producer_epoch: i16,
-    pub(crate) sequence: i32,
-    pub(crate) transactional: bool,
-    pub(crate) control: bool,
+pub struct Flat {
+    pub offset: i64,
+    pub timestamp: i64,
+    pub key: Option<Vec<u8>>,
+    pub value: Option<Vec<u8>>,
+    pub headers: Vec<Header>,
+    pub epoch: i32,
+    pub producer_id: i64,
+    pub producer_epoch: i16,
+    pub sequence: i32,
+    pub transactional: bool,
+    pub control: bool,
 }
 
 /// A batch to write.
 #[derive(Debug, Clone)]
-pub(crate) struct Input {
+pub struct Input {
     /// Compression id, 0 to 4, as in the attributes.
-    pub(crate) compression: u8,
-    pub(crate) base_offset: i64,
-    pub(crate) epoch: i32,
-    pub(crate) producer_id: i64,
-    pub(crate) producer_epoch: i16,
-    pub(crate) base_sequence: i32,
-    pub(crate) transactional: bool,
-    pub(crate) control: bool,
-    pub(crate) records: Vec<InputRecord>,
+    pub compression: u8,
+    pub base_offset: i64,
+    pub epoch: i32,
+    pub producer_id: i64,
+    pub producer_epoch: i16,
+    pub base_sequence: i32,
+    pub transactional: bool,
+    pub control: bool,
+    pub records: Vec<InputRecord>,
 }
 
 /// A record to write.
 #[derive(Debug, Clone)]
-pub(crate) struct InputRecord {
+pub struct InputRecord {
     /// Number of missing offsets before this record, as after compaction.
-    pub(crate) gap: u16,
-    pub(crate) timestamp: i64,
-    pub(crate) key: Option<Vec<u8>>,
-    pub(crate) value: Option<Vec<u8>>,
+    pub gap: u16,
+    pub timestamp: i64,
+    pub key: Option<Vec<u8>>,
+    pub value: Option<Vec<u8>>,
     /// Each key is unique, because `kafka-protocol` stores headers in a map.
-    pub(crate) headers: Vec<Header>,
+    pub headers: Vec<Header>,
 }
 
 impl Input {
     /// The values that both codecs must read.
-    pub(crate) fn flat(&self) -> Vec<Flat> {
+    pub fn flat(&self) -> Vec<Flat> {
         let mut delta = 0;
         let mut flat = Vec::new();
         for (at, record) in self.records.iter().enumerate() {
@@ -85,7 +87,7 @@ impl Input {
     }
 
     /// The batch, written by `kafka-protocol`.
-    pub(crate) fn written_by_them(&self) -> Vec<u8> {
+    pub fn written_by_them(&self) -> Vec<u8> {
         let records: Vec<TheirRecord> = self.flat().into_iter().map(their_record).collect();
         let compression = match self.compression {
             0 => TheirCompression::None,
@@ -126,7 +128,7 @@ fn their_record(flat: Flat) -> TheirRecord {
 
 /// A batch of data records, written by our builder. Like all KRaft batches, it has one timestamp and no
 /// keys.
-pub(crate) fn written_by_us(base_offset: i64, epoch: i32, timestamp: i64, values: &[Vec<u8>]) -> Vec<u8> {
+pub fn written_by_us(base_offset: i64, epoch: i32, timestamp: i64, values: &[Vec<u8>]) -> Vec<u8> {
     let mut bytes = Vec::new();
     let mut builder = BatchBuilder::new(&mut bytes, BatchOptions::data(base_offset, epoch, timestamp));
     for value in values {
@@ -137,7 +139,7 @@ pub(crate) fn written_by_us(base_offset: i64, epoch: i32, timestamp: i64, values
 }
 
 /// The same batch as input for the encoder of `kafka-protocol`.
-pub(crate) fn kraft_input(base_offset: i64, epoch: i32, timestamp: i64, values: &[Vec<u8>]) -> Input {
+pub fn kraft_input(base_offset: i64, epoch: i32, timestamp: i64, values: &[Vec<u8>]) -> Input {
     Input {
         compression: 0,
         base_offset,
@@ -161,7 +163,7 @@ pub(crate) fn kraft_input(base_offset: i64, epoch: i32, timestamp: i64, values: 
 }
 
 /// The values that our codec reads from a batch.
-pub(crate) fn read_by_us(bytes: &[u8]) -> Vec<Flat> {
+pub fn read_by_us(bytes: &[u8]) -> Vec<Flat> {
     let batch = Batch::check(bytes).expect("a valid batch");
     assert_eq!(batch.bytes().len(), bytes.len(), "one batch");
     let header = *batch.header();
@@ -206,7 +208,7 @@ pub(crate) fn read_by_us(bytes: &[u8]) -> Vec<Flat> {
 }
 
 /// The values that `kafka-protocol` reads from a batch.
-pub(crate) fn read_by_them(bytes: &[u8]) -> Vec<Flat> {
+pub fn read_by_them(bytes: &[u8]) -> Vec<Flat> {
     let mut bytes = Bytes::copy_from_slice(bytes);
     let set = RecordBatchDecoder::decode(&mut bytes).expect("a valid batch");
     assert!(bytes.is_empty(), "{} extra bytes", bytes.len());
