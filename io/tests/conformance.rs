@@ -3,7 +3,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use kraftlog_io::conformance::{Outcome, behaviours};
+use kraftlog_io::conformance::{Behaviour, Outcome, behaviours};
 use kraftlog_io::rt::block_on;
 use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
 use kraftlog_io::{BackendChoice, BackendError, LaneFn, OpenHow, PortableDisk, ThreadRt, atomic};
@@ -14,10 +14,24 @@ use std::process::Command;
 use std::sync::mpsc::{TryRecvError, channel};
 use std::time::Duration;
 
+/// These use `/dev/full` and `/dev/null`, which a simulated disk does not have.
+const NEED_DEVICES: [&str; 2] = [
+    "an_append_to_a_full_disk_fails_without_a_call_of_the_hook",
+    "a_failed_sync_after_a_complete_write_is_a_failed_sync",
+];
+
+/// Root leaves the permissions to `every_behaviour_is_the_same_for_a_user_who_is_not_root`.
+fn behaviours_of_this_user() -> impl Iterator<Item = &'static Behaviour> {
+    let is_root = rustix::process::geteuid().is_root();
+    behaviours().iter().filter(move |behaviour| {
+        !is_root || behaviour.name != "a_missing_permission_is_an_error_with_the_path"
+    })
+}
+
 /// Runs the complete list on one back end, each test on its own lane.
 fn run(choice: BackendChoice, backend: &str) {
     let mut held = 0;
-    for behaviour in behaviours() {
+    for behaviour in behaviours_of_this_user() {
         let dir = tempfile::tempdir().unwrap();
         let rt = match ThreadRt::open(dir.path(), choice) {
             Ok((rt, report)) => {
@@ -72,7 +86,9 @@ fn sim_has_every_behaviour() {
     let mut held = 0;
     for file_system in [FileSystem::Weak, FileSystem::Ext4] {
         for latency in [Latency::None, Latency::Between(1, 50)] {
-            for behaviour in behaviours() {
+            for behaviour in
+                behaviours_of_this_user().filter(|behaviour| !NEED_DEVICES.contains(&behaviour.name))
+            {
                 let disk = SimDisk::new(file_system, 1);
                 let dir = Path::new("/conformance");
                 disk.make_dir(dir).unwrap();
@@ -153,7 +169,8 @@ fn every_behaviour_is_the_same_for_a_user_who_is_not_root() {
             let text = String::from_utf8_lossy(&output.stdout);
             println!("{text}");
             assert!(output.status.success(), "{text}{}", String::from_utf8_lossy(&output.stderr));
-            assert!(!text.contains("no mode keeps root out"), "the child still is root");
+            let all_held = format!("sim: {} of", 4 * (behaviours().len() - NEED_DEVICES.len()));
+            assert!(text.contains(&all_held), "the child has left out the permissions: {text}");
             assert!(text.contains("3 passed"), "the child ran something else: {text}");
         }
         Err(error) => kraftlog_not_run::not_run!("the list as another user than root: {error}"),

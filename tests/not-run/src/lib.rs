@@ -2,11 +2,16 @@
 //!
 //! A Rust test cannot become "ignored" while it runs. If it returns early, the harness says `ok` and hides what it printed. So a test
 //! calls [`not_run!`], and its program lists these tests on standard error, below the result of the harness. `tests/all` collects the lists.
+//! cargo-nextest hides that output, too. So the list is also appended to the file `KRAFTLOG_NOT_RUN`, if that is set.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Arguments;
+use std::fs::File;
 use std::io::Write;
 use std::sync::{Mutex, PoisonError};
+
+/// More tests with the same reasons get one line together. Without io_uring, they are hundreds.
+const LINES_PER_REASON_MAX: usize = 5;
 
 /// The reasons of each test.
 static NOT_RUN: Mutex<BTreeMap<String, BTreeSet<String>>> = Mutex::new(BTreeMap::new());
@@ -37,11 +42,32 @@ pub fn record(reason: Arguments<'_>) {
 
 extern "C" fn print_list() {
     let tests = NOT_RUN.lock().unwrap_or_else(PoisonError::into_inner);
-    let mut text = format!("{} of these tests did not run, or only in part:\n", tests.len());
-    for (test, reasons) in tests.iter() {
-        text +=
-            &format!("not run: {test}: {}\n", Vec::from_iter(reasons.iter().map(String::as_str)).join("; "));
-    }
+    let lines = lines(&tests);
+
     // At the exit, nobody is left to hear of an error.
-    let _ = std::io::stderr().write_all(format!("{text}\n").as_bytes());
+    let text = format!("{} of these tests did not run, or only in part:\n{lines}\n", tests.len());
+    let _ = std::io::stderr().write_all(text.as_bytes());
+
+    if let Some(path) = std::env::var_os("KRAFTLOG_NOT_RUN") {
+        let file = File::options().append(true).create(true).open(path);
+        let _ = file.and_then(|mut file| file.write_all(lines.as_bytes()));
+    }
+}
+
+fn lines(tests: &BTreeMap<String, BTreeSet<String>>) -> String {
+    let mut by_reasons: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+    for (test, reasons) in tests {
+        let reasons = Vec::from_iter(reasons.iter().map(String::as_str)).join("; ");
+        by_reasons.entry(reasons).or_default().push(test);
+    }
+
+    let mut lines = String::new();
+    for (reasons, tests) in by_reasons {
+        if tests.len() > LINES_PER_REASON_MAX {
+            lines += &format!("not run: {} tests, such as {}: {reasons}\n", tests.len(), tests[0]);
+        } else {
+            lines.extend(tests.iter().map(|test| format!("not run: {test}: {reasons}\n")));
+        }
+    }
+    lines
 }

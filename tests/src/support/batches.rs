@@ -35,7 +35,8 @@ pub fn big_batch(base: i64, epoch: i32, len: usize) -> Vec<u8> {
             break;
         }
     }
-    value.resize(value.len() + len - 10, 0x5a);
+    // Without optimization, `resize` would write one byte at a time.
+    value.append(&mut vec![0x5a; len - 10]);
     let mut bytes = Vec::new();
     let options = BatchOptions { bytes_max: 16 << 20, ..BatchOptions::data(base, epoch, 1_700_000_000_000) };
     let mut builder = BatchBuilder::new(&mut bytes, options);
