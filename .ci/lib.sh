@@ -21,6 +21,11 @@ TARGET_DIR=${CARGO_TARGET_DIR:-target}
 TOOLS_DIR=${XDG_CACHE_HOME:-$HOME/.cache}/kraftlog
 # The workspaces beside the main one.
 OTHER_WORKSPACES=(fuzz benches/compare)
+# The tests have two builds: that of `cargo test-engine`, and that of all other crates. These are their options.
+read -ra ENGINE_CRATES < <(sed -n 's/^test-engine = "test \(.*\)"/\1/p' "${BASH_SOURCE[0]%/*}/../.cargo/config.toml")
+OTHER_CRATES=(--workspace "${ENGINE_CRATES[@]/--package/--exclude}")
+# Many tests wait for a program or a clock. Two more threads than processors use that time.
+export RUST_TEST_THREADS=${RUST_TEST_THREADS:-$(($(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 2))}
 
 step() { printf '\n=== %s (%ss)\n' "$*" "$SECONDS"; }
 
@@ -109,6 +114,7 @@ install_basics() {
     cargo fmt --version >/dev/null 2>&1 || rustup component add rustfmt
     cargo clippy --version >/dev/null 2>&1 || rustup component add clippy
     for program in age curl strace; do (need_program "$program" "$program") || true; done
+    need_nextest
     cargo fetch --locked
 }
 
@@ -150,22 +156,26 @@ lint_other_workspace() (
         cargo clippy --locked --manifest-path "$1/Cargo.toml" --target-dir "$TARGET_DIR/lint" --bins -- -D warnings
 )
 
-# `cargo_test ARGUMENT...` also fails if no test has run, as after the renaming of one that a filter names.
-cargo_test() {
-    cargo test --locked --no-fail-fast "$@" | awk '
-        { print; fflush() }
-        /^test result: / { count += $4 + $6 }
-        END { if (count == 0) { print "failed: no test has run"; exit 1 } }'
+need_nextest() {
+    try_conda_tool cargo-nextest cargo-nextest=0.9.132 || need_cargo_tool cargo-nextest 0.9.132
 }
 
-# `test_crates 'CRATE...' ARGUMENT...` runs tests of these crates from the build of the whole workspace. With `-p`, cargo would choose
-# other features, and build the dependencies again.
-test_crates() {
-    CHOSEN_CRATES=$1 cargo_test --workspace --config 'target."cfg(all())".runner = ".ci/run-if-chosen"' "${@:2}"
+# `nextest ARGUMENT...` runs tests, and then names those that could not run. It also fails if a filter matches no test.
+nextest() {
+    local list code=0
+    need_nextest
+    list=$(mktemp)
+
+    KRAFTLOG_NOT_RUN=$list NEXTEST_TEST_THREADS=$RUST_TEST_THREADS cargo nextest run --locked "$@" 2>&1 || code=$?
+    sort -u "$list"
+    rm "$list"
+    return "$code"
 }
 
-# Gives the programs of the tests to the scripts in tests/interop, which would otherwise make a release build.
-use_debug_programs() {
-    cargo test --locked --quiet --workspace --no-run
-    export KRAFTLOG_BIN=$TARGET_DIR/debug/kraftlog INTEROP_NODE_BIN=$TARGET_DIR/debug/interop-node
+# `test_crate CRATE ARGUMENT...` uses one of the two builds. With only this crate, cargo would choose other features,
+# and build the dependencies again.
+test_crate() {
+    local build=("${OTHER_CRATES[@]}")
+    [[ "${ENGINE_CRATES[*]} " != *"=$1 "* ]] || build=("${ENGINE_CRATES[@]}")
+    nextest "${build[@]}" --filterset "package(=$1)" "${@:2}"
 }

@@ -101,8 +101,8 @@ start_part() { # NAME
     started_count=$((started_count + 1))
 }
 
-take_if_wanted() { # NAME SETS MINUTES GUARDS DESCRIPTION COMMAND...
-    [ "$1" != "$wanted" ] || description=$5 part_command=("${@:6}")
+take_if_wanted() { # AREA NAME SETS MINUTES DESCRIPTION COMMAND...
+    [ "$2" != "$wanted" ] || description=$5 part_command=("${@:6}")
 }
 
 run_logged() { # LOG COMMAND...

@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The crates of this workspace on which each one may depend, without dev-dependencies.
@@ -72,35 +73,43 @@ fn crates_of_the_workspace_depend_only_on_the_allowed_ones() {
     }
 }
 
-/// The crates from the registry that `cargo tree` shows with these arguments, each with its features.
-fn crates_with_features(arguments: &[&str]) -> BTreeSet<String> {
-    let out = Command::new(env!("CARGO"))
-        .args(["tree", "--offline", "--prefix", "none", "--format", "{p} [{f}]"])
-        .args(arguments)
-        .current_dir(env!("CARGO_MANIFEST_DIR"))
-        .output()
-        .expect("cargo tree runs");
-    assert!(out.status.success(), "cargo tree: {}", String::from_utf8_lossy(&out.stderr));
-    let text = String::from_utf8_lossy(&out.stdout);
-    let lines = text.lines().filter(|line| !line.is_empty() && !line.starts_with("kraftlog"));
-    lines.map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
+/// What crates share is a dependency. A file that another package includes is compiled again there, with other imports.
+#[test]
+fn no_package_includes_a_module_of_another_one() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").canonicalize().expect("the repository");
+    let package_of =
+        |path: &Path| path.ancestors().find(|dir| dir.join("Cargo.toml").exists()).map(Path::to_owned);
+    let mut count = 0;
+
+    for file in rust_files(&root) {
+        let text = std::fs::read_to_string(&file).expect("a source file");
+        for name in
+            text.lines().filter_map(|line| line.trim().strip_prefix("#[path = \"")?.strip_suffix("\"]"))
+        {
+            let included = file.with_file_name(name).canonicalize().expect("the included file");
+            assert_eq!(package_of(&included), package_of(&file), "{} includes {name}", file.display());
+            count += 1;
+        }
+    }
+    assert!(count > 0, "no attribute was found");
 }
 
-/// One other feature of a small crate is enough to build all that depends on it again, even OpenSSL. This test names that crate.
-/// `.ci/built-once` compares what Cargo compiles, and so also finds the other causes.
-#[test]
-fn the_tests_use_the_same_features_as_the_program_and_the_demo() {
-    let alias = value_of("demo", include_str!("../../../.cargo/config.toml"));
-    let demo_options = alias.split(' ').skip(1).take_while(|word| *word != "--");
+/// Without the programs among the fixtures, which earlier releases compile.
+fn rust_files(dir: &Path) -> Vec<PathBuf> {
+    let mut files = Vec::new();
 
-    let program = crates_with_features(&["-p", "kraftlog-cli", "--edges", "no-dev"]);
-    let demo = crates_with_features(&Vec::from_iter(demo_options.chain(["--edges", "no-dev"])));
-    let tests = crates_with_features(&["--workspace"]);
-    assert!(program.len() > 100, "{program:?}");
-    assert!(demo.len() > 50 && demo.len() < program.len(), "{demo:?}");
+    for entry in std::fs::read_dir(dir).expect("a folder") {
+        let entry = entry.expect("an entry");
+        let name = entry.file_name().to_string_lossy().into_owned();
+        let is_dir = entry.file_type().expect("a type").is_dir();
 
-    let again: Vec<_> = program.union(&demo).filter(|line| !tests.contains(*line)).collect();
-    assert!(again.is_empty(), "the tests use other features of {again:?}; align them in Cargo.toml");
+        if is_dir && !name.starts_with('.') && name != "target" && name != "fixtures" {
+            files.extend(rust_files(&entry.path()));
+        } else if name.ends_with(".rs") {
+            files.push(entry.path());
+        }
+    }
+    files
 }
 
 /// The text after `KEY = ` in a TOML file.
@@ -133,7 +142,7 @@ fn codecs_do_no_io_and_io_does_not_depend_on_kafka() {
 /// Files that were renamed or removed must not stay in the documents.
 #[test]
 fn the_documents_name_only_files_that_exist() {
-    let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let documents = [
         "README.md",
         "ARCHITECTURE.md",

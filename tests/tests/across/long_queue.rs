@@ -11,14 +11,14 @@ install_basics() { :; }
 resource_of() { case $1 in turn-alone) echo machine ;; turn-*) echo folder ;; *) echo "$1" ;; esac; }
 
 parts() {
-    $1 meet-a evening 1 - - meet a b
-    $1 meet-b evening 1 - - meet b a
-    for name in 1 2 alone 3; do $1 "turn-$name" rare 1 - - use_folder; done
-    $1 seeded more 1 - - fail_in_third_round "$FIRST_SEED"
-    $1 too-long more 61 - - true
-    $1 missing more 1 - - not_run "no tool"
-    $1 stop-a rare 1 - - interrupted a b
-    $1 stop-b rare 1 - - interrupted b a
+    $1 engine meet-a evening 1 - meet a b
+    $1 engine meet-b evening 1 - meet b a
+    for name in 1 2 alone 3; do $1 engine "turn-$name" rare 1 - use_folder; done
+    $1 engine seeded more 1 - fail_in_third_round "$FIRST_SEED"
+    $1 engine too-long more 61 - true
+    $1 engine missing more 1 - not_run "no tool"
+    $1 engine stop-a rare 1 - interrupted a b
+    $1 engine stop-b rare 1 - interrupted b a
 }
 
 meet() { touch "$1" && timeout 60 sh -c "until [ -e $2 ]; do sleep 0.1; done"; }
@@ -68,9 +68,11 @@ fn long(name: &str, args: &str, code: i32) -> (PathBuf, String) {
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("long-queue").join(name);
 
     let _ = fs::remove_dir_all(&dir);
-    fs::create_dir_all(dir.join(".ci")).expect("the folder can be made");
+    for folder in [".ci", ".cargo"] {
+        fs::create_dir_all(dir.join(folder)).expect("the folder can be made");
+    }
     fs::write(dir.join(".ci/parts.sh"), PARTS).expect("the parts can be written");
-    for script in ["long", "lib.sh", "queue.sh"] {
+    for script in ["long", "lib.sh", "areas.sh", "queue.sh", "../.cargo/config.toml"] {
         fs::copy(scripts.join(script), dir.join(".ci").join(script)).expect("the script can be copied");
     }
 

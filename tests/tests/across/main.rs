@@ -1,14 +1,15 @@
 //! The tests across crates that can share a process. Each program beside this folder needs one of its own.
 
+#[cfg(target_os = "linux")]
+mod areas;
 mod bounded;
+mod builds;
 mod dependencies;
 mod deploy;
 mod differential_batches;
 mod differential_zstd;
 mod fixtures_codecs;
 mod format_doc;
-#[cfg(target_os = "linux")]
-mod guards;
 mod hostile_codecs;
 mod kafka_tests;
 mod layers;

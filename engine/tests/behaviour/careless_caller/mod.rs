@@ -14,7 +14,7 @@
 //! because a task of a simulated machine cannot block.
 //!
 //! `KRAFTLOG_SEEDS=N` tries N seeds, from `KRAFTLOG_FIRST_SEED` on. A failure prints its steps and its seed; `KRAFTLOG_SEED=S` tries
-//! only this one. `tests/mistakes/careless/run` shows that planted mistakes are found.
+//! only this one. `.ci/long mistakes-caller` shows that planted mistakes are found.
 
 mod actions;
 mod audit;

@@ -1,0 +1,55 @@
+//! `.ci/long --guards` maps paths to areas, and an area chooses its parts.
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output};
+
+#[test]
+fn a_file_has_its_closest_areas_and_a_folder_those_of_its_files() {
+    let absolute = root().join("backup/src/").display().to_string();
+
+    for (path, areas) in [
+        ("engine/core/src/lane/patience.rs", "engine"),
+        ("tools/src/restore/error.rs", "rescue"),
+        ("tools/src", "backup observer rescue"),
+        ("cli/src/commands/observe", "observer"),
+        ("deploy", "release"),
+        (&absolute, "backup"),
+        ("Cargo.lock", "backup engine observer release rescue"),
+        ("engine/README.md", "none"),
+    ] {
+        assert_eq!(long(&["--guards", path]).lines().next(), Some(&*format!("areas: {areas}")), "{path}");
+    }
+}
+
+#[test]
+fn a_slip_is_named() {
+    assert_eq!(run(&["--guards"]).status.code(), Some(2));
+    assert_eq!(run(&["--guards", ".."]).status.code(), Some(2));
+    assert!(run(&["--guards", "bakup"]).stderr.starts_with(b"warning: bakup does not exist"));
+}
+
+#[test]
+fn the_areas_together_have_all_parts() {
+    let areas = ["--list", "engine", "rescue", "backup", "observer", "release"];
+
+    assert_eq!(long(&areas), long(&["--list", "evening", "rare"]));
+    assert_eq!(long(&[&areas[..], &["--for", "1"]].concat()), long(&["--list", "more"]));
+
+    let of_backup = long(&["--guards", "backup/src"]);
+    assert!(of_backup.contains("\ns3 ") && !of_backup.contains("\ncrash "), "{of_backup}");
+}
+
+fn root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
+}
+
+fn run(args: &[&str]) -> Output {
+    Command::new(root().join(".ci/long")).args(args).output().expect("bash starts")
+}
+
+fn long(args: &[&str]) -> String {
+    let ran = run(args);
+
+    assert!(ran.status.success() && ran.stderr.is_empty(), "{args:?}: {ran:?}");
+    String::from_utf8(ran.stdout).expect("the output is text")
+}
