@@ -6,9 +6,9 @@
 //! | Which records exist, and what is wrong? | [`Directory`], with its [`NodeReport`] |
 //! | What do the other files prove about the end of the log? | [`NodeReport::lost_end`], [`NodeReport::reached`] |
 //! | Which bytes does a copy of a part of it need? | [`Directory::excerpt`] |
-//! | What is the state at an offset or a time? | `state_at` |
-//! | What has changed, and when? | `ChangeReader` |
-//! | What do the disks of a broker have of the topics? | `Survey` |
+//! | What is the state at an offset or a time? | [`state_at`] |
+//! | What has changed, and when? | [`ChangeReader`] |
+//! | What do the disks of a broker have of the topics? | [`Survey`] |
 //! | How are two logs related? | [`relation`]; without their files, [`History::relation`] |
 //!
 //! All tools read a snapshot and then the log through `load` and `chain`. Only `dump` has a reader of its own, which shows damaged bytes.

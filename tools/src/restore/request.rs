@@ -3,16 +3,19 @@
 use super::copy::{LogCopy, read_for_node, voted_epoch};
 use super::dirs::RestoreDirs;
 use super::error::{CopyError, RestoreError};
+use super::fit::FitChoices;
 use super::quorum::QuorumKind;
-use crate::offline::{History, NodeReport};
+use super::source::RestoreSource;
+use crate::offline::{History, NodeReport, Survey};
 use kraftlog_codecs::epochs::EpochEntry;
 use kraftlog_codecs::names;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::node::NodeConfig;
-use kraftlog_core::{Epoch, Offset};
+use kraftlog_core::{Epoch, NodeId, Offset};
 use kraftlog_io::Disk;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// A directory that may be a copy, and what was found there.
 #[derive(Debug, Clone)]
@@ -76,13 +79,13 @@ pub struct RestoreRequest {
     ///
     /// A survey says nothing about the metadata log of its broker. If that has survived, name it among the copies, or put it into
     /// [`elsewhere`](RestoreRequest::elsewhere): it may have newer configs, users, and ACLs.
-    pub surveys: std::sync::Arc<[crate::offline::Survey]>,
+    pub surveys: Arc<[Survey]>,
     /// The answers to the doubts of that fit.
-    pub choices: super::fit::FitChoices,
+    pub choices: FitChoices,
     /// Brokers that the caller knows. The fit needs their surveys, also if no copy has them.
-    pub other_brokers: Vec<kraftlog_core::NodeId>,
+    pub other_brokers: Vec<NodeId>,
     /// An earlier point, or no copy at all.
-    pub source: super::source::RestoreSource,
+    pub source: RestoreSource,
     /// The absolute path of the file of `config`. The script that ends the suspension of settings connects with it.
     pub config_file: Option<PathBuf>,
     /// The absolute path of the program `kraftlog`, for the same script. Without it, the script searches `PATH`.

@@ -2,9 +2,14 @@
 
 use super::copy::LogCopy;
 use super::error::RestoreError;
+use crate::offline::chain::Stop;
+use crate::offline::content::RecordFault;
 use crate::offline::judge::node;
+use crate::offline::load::Load;
+use crate::offline::replay::{self, Refused};
 use crate::offline::request::Job;
 use crate::offline::{Finding, Place, Verdict, VerifyOptions};
+use kraftlog_image::Image;
 use kraftlog_io::Disk;
 use std::path::Path;
 
@@ -26,13 +31,8 @@ impl Replayed {
 pub(super) async fn replay(
     disk: &dyn Disk,
     copy: &LogCopy,
-) -> Result<(Replayed, Option<kraftlog_image::Image>), RestoreError> {
-    use crate::offline::chain::Stop;
-    use crate::offline::content::RecordFault;
-    use crate::offline::load::Load;
-    use crate::offline::replay::{Refused, replay};
-
-    let refused = match replay(Load::plain(disk), &copy.chain).await {
+) -> Result<(Replayed, Option<Image>), RestoreError> {
+    let refused = match replay::replay(Load::plain(disk), &copy.chain).await {
         Ok(content) => match Refused::before_transaction(&copy.chain, &content) {
             Some(refused) => refused,
             None => {

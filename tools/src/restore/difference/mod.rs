@@ -1,6 +1,6 @@
 //! What an older copy lacks, compared with a newer one. The result has names, but no values, which may be secret.
 //!
-//! `by_image` compares the two images. `by_records` stands in for records that cannot be replayed.
+//! `by_image` compares the two images. If the records cannot be replayed, `by_records` compares them directly.
 //! Both give `changes`.
 
 mod by_image;
