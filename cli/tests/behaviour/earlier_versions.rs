@@ -7,6 +7,7 @@ use kraftlog_codecs::crc::crc32c;
 use kraftlog_core::io::BackendChoice;
 use kraftlog_core::{LogConfig, MetadataDir, MetadataLog, Offset, Role};
 use kraftlog_tests::fixtures;
+use kraftlog_tools::restore::LogReport;
 
 /// The releases that have written the fixtures of this file.
 const COMMITS: [&str; 3] = ["d5ff223", "44077b0", "3c8d9fc"];
@@ -109,9 +110,12 @@ fn restore_compares_a_report_of_info_with_the_copies() {
 fn a_report_of_a_lost_end_keeps_its_epochs_and_stops_the_restore_of_an_older_copy() {
     let place = unpacked("3c8d9fc-lost-end");
     let stored: serde_json::Value = serde_json::from_slice(&place.read("lost.json")).unwrap();
-    let (_, report) = unchanged_json(&place, &["info", "lost"]);
+    let read: LogReport = serde_json::from_value(stored["metadataLog"].clone()).unwrap();
     assert!(stored["metadataLog"]["recordedEpochs"].is_array(), "{stored:#}");
-    assert_eq!(report["metadataLog"]["recordedEpochs"], stored["metadataLog"]["recordedEpochs"]);
+    assert_eq!(
+        serde_json::to_value(read).unwrap()["recordedEpochs"],
+        stored["metadataLog"]["recordedEpochs"]
+    );
 
     place.write("F", DYNAMIC);
     place.unpack("single-node-4.4.0/two-runs", "older");
@@ -133,6 +137,7 @@ fn a_new_voter_stays_new_until_it_has_caught_up_and_can_then_lead() {
         let leadership = lead(&one, &[&three]);
         fetch_until(&one, &[&two, &three], || !two.is_new_voter());
         assert!(!mark.exists(), "{name}");
+        assert_eq!(two.ends().end, one.ends().end, "{name}");
 
         drop(leadership);
         stop(one);
