@@ -9,18 +9,25 @@ areas_of() { # FILE: the first pattern that matches decides
     # The parts `round-trips` and `packages` read these pages.
     docs/differences.md) echo engine ;;
     README.md | docs/embedding.md) echo release ;;
-    *.md | docs/*) ;;
+    *.md | docs/* | .git*) ;;
 
-    codecs/Cargo.toml | io/Cargo.toml | engine/*Cargo.toml | engine/*src/lib.rs) echo engine release ;;
+    release/* | deploy/* | LICENSE | tests/released-api/* | tests/interop/*release* | tests/interop/alerts*) echo release ;;
     codecs/* | image/*) echo engine rescue observer ;;
+    # The sanitizer and the fuzzers are in `engine`, and the static program is in `release`.
+    replica/src/security/* | replica/src/wire/* | replica/src/fuzzing.rs) echo observer engine ;;
+    replica/src/net/*) echo observer release ;;
+    replica/src/revert/*) echo observer rescue ;;
+    replica/* | cli/*/observe/* | cli/*/revert* | cli/*/history* | cli/*/undo/*) echo observer ;;
+    tests/clients/* | tests/authorizer/* | tests/mistakes/observer/* | tests/interop/*observe* | tests/interop/*undo*) echo observer ;;
+    backup/src/read/*) echo backup rescue ;;
+    backup/* | cli/*/backup*) echo backup ;;
     tools/src/offline/*) echo rescue backup observer ;;
-    tools/src/* | tools/tests/* | tests/start/* | tests/config-rules/* | tests/src/fit/* | tests/src/crash/repair/*) echo rescue ;;
-    backup/src/* | backup/tests/* | cli/*/backup*) echo backup ;;
-    replica/src/* | cli/*/observe/* | cli/*/revert* | cli/*/history* | cli/*/undo/*) echo observer ;;
-    tests/clients/* | tests/authorizer/* | tests/mistakes/observer/*) echo observer ;;
-    cli/*/restore* | cli/*/repair* | cli/*/check_start* | cli/*/fit/* | cli/*/agreement/*) echo rescue ;;
-    io/* | engine/* | examples/* | benches/* | fuzz/* | tests/kafka-node/* | tests/mistakes/* | tests/src/crash/*) echo engine ;;
-    release/* | deploy/* | tests/released-api/*) echo release ;;
+    tools/* | cli/*/restore* | cli/*/repair* | cli/*/check_start* | cli/*/fit/* | cli/*/agreement/*) echo rescue ;;
+    tests/start/* | tests/config-rules/* | tests/src/fit/* | tests/src/crash/repair/* | tests/interop/*restore*) echo rescue ;;
+    tests/interop/repair | tests/interop/*drill* | tests/interop/*twin*) echo rescue ;;
+    io/* | engine/* | examples/* | benches/* | fuzz/* | cli/*/dump* | cli/*/format*) echo engine ;;
+    tests/kafka-node/* | tests/mistakes/* | tests/src/crash/* | tests/src/support/* | tests/interop/*voter*) echo engine ;;
+    cli/*) echo rescue backup observer ;;
     *) echo "${AREAS[@]}" ;;
     esac
 }

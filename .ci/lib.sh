@@ -160,7 +160,7 @@ need_nextest() {
     try_conda_tool cargo-nextest cargo-nextest=0.9.132 || need_cargo_tool cargo-nextest 0.9.132
 }
 
-# `nextest ARGUMENT...` runs tests, and then names those that could not run. It also fails if a filter matches no test.
+# `nextest ARGUMENT...` runs tests, and then names those that could not run. It also fails if no test is chosen.
 nextest() {
     local list code=0
     need_nextest

@@ -7,7 +7,7 @@
 #   rare      checks that only a change in their area makes necessary
 #
 # The minutes were measured in the checks of a release, on two cores, with builds, and with up to five parts at a time. So a part
-# that mostly builds, such as `api`, is several times as fast on a free machine. The minutes of `twins-VERSION` and
+# that mostly builds, such as `api`, needs less on a free machine. The minutes of `twins-VERSION` and
 # `without-uring-errors` are scaled from the parts that run the same scripts.
 
 # `seeds FIRST END` prints this range, moved to the seeds of this run.
@@ -26,7 +26,7 @@ part() { "$call" "$area" "$@"; } # NAME SETS MINUTES DESCRIPTION COMMAND...
 # and the parts that share one build each program with the same features. So none replaces a program that another one runs.
 resource_of() { # NAME
     case $1 in
-    # The first measures threads that run at the same time. The second has a fixed port, and builds the program with other
+    # `load-memory` measures threads that run at the same time. `rescued` has a fixed port, and builds the program with other
     # features. The verdicts write files of the repository, which other parts read.
     load-memory | rescued | *-verdicts) echo machine ;;
     mistakes-*) echo patched-tree ;;
@@ -79,7 +79,7 @@ engine_parts() {
 
     part instructions evening 15 "Decode, encode, and append stay within their instructions" instructions
     part load-memory evening 1 "Eight loads on 16 threads leave little more memory than on one" \
-        test_crate kraftlog --test behaviour -- --ignored --nocapture loader_memory
+        test_crate kraftlog --test behaviour --no-capture --run-ignored=only loader_memory
 }
 
 rescue_parts() {
@@ -119,9 +119,9 @@ rescue_parts() {
 backup_parts() {
     part backups evening,more 2 "Backups of 100 generated histories" with_seeds 100 test_crate kraftlog-backup --test behaviour a_line_has
     part backup-years evening,more 1 "Two simulated years of a store" \
-        with_seeds 2 test_crate kraftlog-backup --test behaviour year:: -- --nocapture
+        with_seeds 2 test_crate kraftlog-backup --test behaviour year:: --no-capture
     part backup-cost evening 1 "The requests of an observer in stores of 500 and 50,000 backups" \
-        test_crate kraftlog-cli --test behaviour backup::cost -- --include-ignored --nocapture
+        test_crate kraftlog-cli --test behaviour backup::cost --no-capture --run-ignored=all
     part s3 evening 1 "Backups in a real S3 server" backups_in_s3
     part agreement-old-stores rare 5 "200 rounds of the agreement find the faults of release 0.1.1 with stores" \
         old_faults_with_stores_are_found

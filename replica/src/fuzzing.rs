@@ -1,4 +1,4 @@
-//! What the fuzz targets check in the private decoders. Only cargo-fuzz builds this module.
+//! What the fuzz targets check in the private decoders. It exists only with `--cfg fuzzing`.
 
 pub use crate::security::fuzzing::{jaas, key_store};
 

@@ -1,4 +1,4 @@
-// Each public path of the crate `kraftlog` in commit 3c8d9fc. `renew` has written this file.
+// Each public path of the crate `kraftlog` in commit 3c8d9fc. `tests/released-api/renew` has written this file.
 #![allow(deprecated, unused_imports, reason = "each path must only exist")]
 
 mod always {

@@ -10,7 +10,7 @@ use std::fs::File;
 use std::io::Write;
 use std::sync::{Mutex, PoisonError};
 
-/// More tests with the same reasons get one line together. Without io_uring, they are hundreds.
+/// If more tests of one process have the same reasons, they share a line. Without io_uring, hundreds do.
 const LINES_PER_REASON_MAX: usize = 5;
 
 /// The reasons of each test.

@@ -5,13 +5,15 @@ use std::process::{Command, Output};
 
 #[test]
 fn a_file_has_its_closest_areas_and_a_folder_those_of_its_files() {
-    let absolute = root().join("backup/src/").display().to_string();
+    let absolute = root().join("backup/src/write/").display().to_string();
 
     for (path, areas) in [
         ("engine/core/src/lane/patience.rs", "engine"),
         ("tools/src/restore/error.rs", "rescue"),
         ("tools/src", "backup observer rescue"),
         ("cli/src/commands/observe", "observer"),
+        ("backup", "backup rescue"),
+        ("replica/src/security/hooks.rs", "engine observer"),
         ("deploy", "release"),
         (&absolute, "backup"),
         ("Cargo.lock", "backup engine observer release rescue"),
@@ -25,7 +27,7 @@ fn a_file_has_its_closest_areas_and_a_folder_those_of_its_files() {
 fn a_slip_is_named() {
     assert_eq!(run(&["--guards"]).status.code(), Some(2));
     assert_eq!(run(&["--guards", ".."]).status.code(), Some(2));
-    assert!(run(&["--guards", "bakup"]).stderr.starts_with(b"warning: bakup does not exist"));
+    assert!(run(&["--guards", "bakup"]).stderr.starts_with(b"bakup does not exist"));
 }
 
 #[test]

@@ -1,4 +1,5 @@
 //! What Cargo's commands build at the root of the repository. The tests read Cargo's plans, and build nothing.
+//! `cargo run` cannot print its plan, so they use that of `cargo build`.
 
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,16 +12,16 @@ const ENGINE: [&str; 5] = ["kraftlog", "kraftlog_core", "kraftlog_io", "kraftlog
 #[test]
 fn the_tests_of_the_engine_build_no_library_of_the_demo_again() {
     let config = include_str!("../../../.cargo/config.toml");
-    let (_, alias) = config.split_once("demo = \"\"\"").unwrap();
-    let (command, _) = alias.split_once(" -- demo").unwrap();
+    let (_, alias) = config.split_once("demo = \"\"\"run ").unwrap();
+    let (options, _) = alias.split_once(" -- demo").unwrap();
 
-    let again = built_again(&Plan::of(command), &Plan::of("test-engine"));
+    let again = built_again(&Plan::of(&format!("build {options}")), &Plan::of("test-engine"));
     assert!(again.is_empty(), "align the features in tests/Cargo.toml or cli/Cargo.toml: {again:#?}");
 }
 
 #[test]
 fn the_other_tests_build_no_dependency_of_the_program_again() {
-    let mut again = built_again(&Plan::of("run"), &Plan::of("test --workspace"));
+    let mut again = built_again(&Plan::of("build"), &Plan::of("test --workspace"));
 
     // Only the tests have the simulated disk.
     again.retain(|package, _| package.starts_with("registry"));
@@ -34,16 +35,20 @@ fn the_plain_commands_find_the_engine() {
         assert!(plan.targets().is_superset(&ENGINE.into()), "{command}: {:?}", plan.targets());
     }
 
+    // `cargo doc --open` opens the first page.
+    assert_eq!(Plan::of("doc").roots().next().unwrap()["target"]["name"], "kraftlog");
+
     assert!(Plan::of("test-engine").targets().is_superset(&["behaviour", "crash"].into()));
-    assert_eq!(Plan::of("run --example quorum").targets(), ["quorum"].into());
+    assert_eq!(Plan::of("build --example quorum").targets(), ["quorum"].into());
 }
 
 #[test]
 fn the_plain_commands_give_the_whole_program_without_the_simulated_disk() {
-    for command in ["run", "build --release"] {
+    for command in ["build", "build --release"] {
         let plan = Plan::of(command);
 
-        let program = plan.roots().find(|unit| unit["target"]["kind"][0] == "bin").unwrap();
+        let programs = Vec::from_iter(plan.roots().filter(|unit| unit["target"]["kind"][0] == "bin"));
+        let [program] = programs[..] else { panic!("`cargo run` needs one program: {programs:?}") };
         assert_eq!(program["target"]["name"], "kraftlog", "{command}");
         assert!(has_feature(program, "observe") && has_feature(program, "backup"), "{command}");
         assert!(!plan.units().iter().any(|unit| has_feature(unit, "sim")), "{command}");
