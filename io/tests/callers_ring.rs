@@ -206,6 +206,11 @@ fn a_blocking_call_is_refused_while_a_resting_runtime_has_the_write_of_a_dropped
 /// Each case takes half a minute, so they run at the same time.
 #[test]
 fn nothing_waits_for_ever_for_a_runtime_that_does_not_run() {
+    // On this thread, so that "not run" has the name of the test.
+    if runtime().is_none() {
+        return;
+    }
+
     let write = |drops_task: bool| {
         let Some(runtime) = runtime() else { return };
         let dir = tempfile::tempdir().unwrap();

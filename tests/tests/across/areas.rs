@@ -35,7 +35,10 @@ fn the_areas_together_have_all_parts() {
     let areas = ["--list", "engine", "rescue", "backup", "observer", "release"];
 
     assert_eq!(long(&areas), long(&["--list", "evening", "rare"]));
-    assert_eq!(long(&[&areas[..], &["--for", "1"]].concat()), long(&["--list", "more"]));
+    assert_eq!(
+        long(&["--list", "--for", "1", "engine", "rescue", "backup", "observer"]),
+        long(&["--list", "more"])
+    );
 
     let of_backup = long(&["--guards", "backup/src"]);
     assert!(of_backup.contains("\ns3 ") && !of_backup.contains("\ncrash "), "{of_backup}");
