@@ -192,6 +192,21 @@ fn the_path_of_a_file_tells_what_runs_it() {
 }
 
 #[test]
+fn the_quorum_uses_only_the_named_steps_of_the_log() {
+    let mut sources = sources_of("engine/core");
+    sources.retain(|module, _| module.first().is_some_and(|folder| folder == "quorum"));
+    assert!(!sources.is_empty());
+
+    for (module, text) in sources {
+        assert_eq!(
+            ["lane::shared", "shared()"].iter().find(|name| text.contains(**name)),
+            None,
+            "{module:?}"
+        );
+    }
+}
+
+#[test]
 fn offline_writes_nothing_and_the_tools_read_no_log_by_themselves() {
     for (module, text) in sources_of("tools") {
         let banned: &[&str] = match module.first().map(String::as_str) {

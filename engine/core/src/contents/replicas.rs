@@ -16,7 +16,7 @@ pub(crate) struct Replicas {
     leader: ReplicaKey,
     /// A voter has the key of its entry in the voter set.
     fetched: BTreeMap<ReplicaKey, Progress>,
-    /// The number of fetches that were noted.
+    /// The number of fetches, with the refused ones of new voters.
     fetches: u64,
 }
 
@@ -27,6 +27,8 @@ pub(crate) struct Report {
     pub(crate) end: Offset,
     /// It has sent a high watermark, which a new voter does not.
     pub(crate) can_vote: bool,
+    /// The snapshot that it asks for, and how many bytes of that it has.
+    pub(crate) snapshot_part: Option<(SnapshotId, u64)>,
 }
 
 #[derive(Debug, Default)]
@@ -34,6 +36,12 @@ struct Progress {
     last: Report,
     /// The number of its last fetch, from 1.
     last_fetch: u64,
+    /// The number of its last fetch as a new voter, also if that was refused, and the end of its log then.
+    last_as_new: (u64, Offset),
+    /// The highest end and part of a snapshot in any of its reports.
+    furthest: (Offset, Option<(SnapshotId, u64)>),
+    /// One of them has risen since [`Replicas::take_is_storing`].
+    has_advanced: bool,
     /// The number of fetches before it first came as a new voter.
     new_since: Option<u64>,
     /// The directory that fetches for this voter. `None` after a whole check without a fetch.
@@ -72,16 +80,31 @@ impl Replicas {
     /// For the fetch of a new voter. True if this leader has no successor which that voter has elected and forgotten.
     ///
     /// That is known when each majority has another voter which has fetched in this epoch after the new one came.
-    pub(crate) fn confirm_for_new(&mut self, voters: &[ReplicaKey], replica: ReplicaKey) -> bool {
+    /// Other new voters count only if they have records, and if all voters have fetched, so that none leads.
+    pub(crate) fn confirm_for_new(
+        &mut self,
+        voters: &[ReplicaKey],
+        replica: ReplicaKey,
+        end: Offset,
+    ) -> bool {
         let Some(new) = voter_of(voters, replica) else { return true };
         let progress = self.fetched.entry(new).or_default();
         if progress.new_since.is_none() {
             progress.last = Report::default();
         }
         let since = *progress.new_since.get_or_insert(self.fetches);
+        self.fetches += 1;
+        progress.last_as_new = (self.fetches, end);
+
+        let is_heard = |progress: &Progress| progress.last_fetch.max(progress.last_as_new.0) > since;
+        let has_heard_all = self.count(voters.iter(), is_heard) == voters.len();
+        let confirms = |progress: &Progress| {
+            let (_, end) = progress.last_as_new;
+            progress.last_fetch > since || (has_heard_all && end > Offset::ZERO)
+        };
 
         let others = voters.iter().filter(|voter| **voter != new);
-        self.count(others, |progress| progress.last_fetch > since) > voters.len() - majority_of(voters.len())
+        self.count(others, confirms) > voters.len() - majority_of(voters.len())
     }
 
     /// Notes a fetch. True if it was [awaited](Replicas::await_fetch).
@@ -97,6 +120,11 @@ impl Replicas {
         self.fetches += 1;
         let progress = self.fetched.entry(key).or_default();
         (progress.last, progress.last_fetch) = (report, self.fetches);
+
+        let (end, snapshot_part) = progress.furthest;
+        progress.furthest = (end.max(report.end), snapshot_part.max(report.snapshot_part));
+        progress.has_advanced |= progress.furthest != (end, snapshot_part);
+
         progress.new_since.take_if(|_| report.can_vote);
         progress.has_fetched_since_check = true;
         progress.has_fetched_since_announcement = true;
@@ -113,7 +141,7 @@ impl Replicas {
         ends.into_iter().nth_back(majority_of(voters.len()) - 1)
     }
 
-    pub(crate) fn end_of(&self, replica: ReplicaKey) -> Offset {
+    fn end_of(&self, replica: ReplicaKey) -> Offset {
         self.fetched.get(&replica).map_or(Offset::ZERO, |progress| progress.last.end)
     }
 
@@ -154,13 +182,27 @@ impl Replicas {
         self.has_majority(voters, |progress| progress.last.can_vote && progress.awaited_end.is_none())
     }
 
-    /// True if a majority has fetched since [`begin_check`](Replicas::begin_check).
-    pub(crate) fn has_heard_majority(&self, voters: &[ReplicaKey]) -> bool {
-        self.has_majority(voters, |progress| progress.has_fetched_since_check)
+    /// A better successor has a higher rank: it is neither silent nor new, it has the longer log, or it was
+    /// heard later.
+    pub(crate) fn rank(&self, voter: ReplicaKey) -> impl Ord + use<> {
+        self.fetched.get(&voter).map(|progress| {
+            let is_ready = progress.directory_id.is_some() && progress.new_since.is_none();
+            (is_ready, progress.last.end, progress.last_fetch)
+        })
+    }
+
+    /// True if a majority has the records below `end`, or has come closer to them since the last call.
+    pub(crate) fn take_is_storing(&mut self, voters: &[ReplicaKey], end: Offset) -> bool {
+        let is_storing =
+            self.has_majority(voters, |progress| progress.last.end >= end || progress.has_advanced);
+        self.fetched.values_mut().for_each(|progress| progress.has_advanced = false);
+        is_storing
     }
 
     /// Forgets the observers that have not fetched since the last call. Of such a voter, only its end stays known.
-    pub(crate) fn begin_check(&mut self, voters: &[ReplicaKey]) {
+    /// True if a majority has fetched.
+    pub(crate) fn begin_check(&mut self, voters: &[ReplicaKey]) -> bool {
+        let has_majority = self.has_majority(voters, |progress| progress.has_fetched_since_check);
         self.fetched.retain(|key, progress| {
             let has_fetched = std::mem::take(&mut progress.has_fetched_since_check);
             if !has_fetched {
@@ -171,9 +213,10 @@ impl Replicas {
             progress.is_overdue = progress.awaited_end.is_some();
             has_fetched || voters.contains(key)
         });
+        has_majority
     }
 
-    fn has_majority(&self, voters: &[ReplicaKey], counts: fn(&Progress) -> bool) -> bool {
+    fn has_majority(&self, voters: &[ReplicaKey], counts: impl Fn(&Progress) -> bool) -> bool {
         self.count(voters.iter(), counts) >= majority_of(voters.len())
     }
 

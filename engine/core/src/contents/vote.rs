@@ -3,15 +3,48 @@
 //! In one epoch a node votes for one candidate and follows one leader, also after a restart. So the file never forgets the
 //! leader of its epoch, and forgets the vote only when it has the leader.
 
-use crate::values::ids::{Epoch, Leader, NodeId};
+use crate::values::ids::{Epoch, Leader, NodeId, Offset};
 use crate::values::outcome::epoch::EpochError;
 use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
 use crate::values::position::EpochEnd;
 use kraftlog_codecs::quorum::{QuorumState, VersionData, Vote};
 use kraftlog_codecs::uuid::Uuid;
 
-/// An empty file in the partition directory of a voter that may have forgotten votes and records.
+/// A file in the partition directory of a voter that may have forgotten votes or records.
 pub(crate) const NEW_VOTER_FILE: &str = "kraftlog.new-voter";
+
+/// What a new voter may have forgotten. The second includes the first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Forgotten {
+    Votes,
+    Records,
+}
+
+impl Forgotten {
+    /// The content of [`NEW_VOTER_FILE`].
+    pub(crate) fn text(self) -> &'static str {
+        match self {
+            Forgotten::Votes => "",
+            Forgotten::Records => "records\n",
+        }
+    }
+
+    /// The meaning of such a file with this length.
+    pub(crate) fn of_file(len: u64) -> Forgotten {
+        if len == 0 { Forgotten::Votes } else { Forgotten::Records }
+    }
+}
+
+/// What happens to the file that marks a new voter.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(not(feature = "loader"), allow(dead_code, reason = "only a `Member` sets it"))]
+pub(crate) enum NewVoterMark {
+    /// For the records. Does nothing if a vote in the first election has overtaken this operation.
+    SetInEpochZero,
+    /// A mark for more than this stays.
+    Set(Forgotten),
+    Remove,
+}
 
 /// What a caller wants to record for an epoch.
 pub(crate) enum VoteChange {
@@ -26,6 +59,18 @@ pub(crate) enum VoteChange {
     Lead(NodeId),
     /// A vote, if the candidate with this log may have it.
     Request { candidate: Vote, position: EpochEnd },
+}
+
+impl VoteChange {
+    /// True if a node that has granted this change is no new voter. Before the first record, there was
+    /// nothing to forget. A leader has all committed records, and the newest epoch.
+    pub(crate) fn ends_new_voter(&self) -> bool {
+        match self {
+            VoteChange::Request { position, .. } => position.end_offset == Offset::ZERO,
+            VoteChange::Lead(_) => true,
+            VoteChange::State(_) | VoteChange::Enter | VoteChange::Follow(_) => false,
+        }
+    }
 }
 
 /// What a log knows about the id of its node.

@@ -106,7 +106,7 @@ impl LogFiles {
 
     /// The path of the file that marks a voter which must catch up before it votes, if there is one.
     pub fn new_voter_mark(&self) -> Option<PathBuf> {
-        self.found.has_new_voter_mark().then(|| self.part_dir.join(NEW_VOTER_FILE))
+        self.found.new_voter_mark().map(|_| self.part_dir.join(NEW_VOTER_FILE))
     }
 
     /// The entries of `leader-epoch-checkpoint`. A missing file has none.

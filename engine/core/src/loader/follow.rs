@@ -40,10 +40,12 @@ impl LoaderLane {
         // This wait ends with the log, also during a pause or a long load.
         let closed = self.log.shared().contents.closed();
         let (wanted, closed, timer) = (pin!(wanted), pin!(closed), pin!(self.watch_the_time()));
-        let error = match select(select(select(wanted, closed), timer), pin!(self.follow())).await {
-            Either::Left(_) => LoadError::Closed,
-            Either::Right((Err(error), _)) => error,
-        };
+        let losses = pin!(snapshots::replace_lost(&self.log, &self.published));
+        let error =
+            match select(select(select(wanted, closed), select(timer, losses)), pin!(self.follow())).await {
+                Either::Left(_) => LoadError::Closed,
+                Either::Right((Err(error), _)) => error,
+            };
         if !matches!(error, LoadError::Closed) {
             tracing::error!(target: target!(), %error, "the loader has stopped, and writes no more snapshots");
         }

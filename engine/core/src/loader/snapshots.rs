@@ -2,14 +2,15 @@
 //!
 //! A Kafka controller cannot replay a transaction that begins exactly at the end of its newest snapshot. So no snapshot is written
 //! before a Begin marker that the log has, committed or not. If the marker arrives later, the next snapshot is due when the
-//! transaction has ended.
+//! transaction has ended. The same holds for the one exception, a snapshot for a log that has lost all others.
 
 use super::error::LoadError;
 use super::published::Published;
 use crate::contents::marks::Mark;
 use crate::contents::observed::Observed;
+use crate::lane::shared::snapshots::check_is_newer;
 use crate::log::handle::MetadataLog;
-use crate::log::snapshot::write::Frozen;
+use crate::log::snapshot::write::{Frozen, SnapshotWriter};
 use crate::sync::oneshot::{Receiver, oneshot};
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::outcome::read::Isolation;
@@ -40,6 +41,27 @@ pub(super) fn begin_if_due(log: &MetadataLog, published: &Arc<Observed<Published
         && !is_paused
     {
         begin(log, published, &image);
+    }
+}
+
+/// Writes a snapshot whenever the log has lost its last one. Without it, no follower that is behind the log
+/// start can catch up, and this node cannot start again. Returns when the log is closed.
+pub(super) async fn replace_lost(log: &MetadataLog, published: &Arc<Observed<Published>>) -> Option<()> {
+    let when_ready = |Published { image, is_writing, .. }| {
+        let is_newer = check_is_newer(&log.shared().snapshots, id_of(&image)).is_ok();
+        (!is_writing && (is_newer || !log.lacks_snapshot())).then_some(image)
+    };
+    loop {
+        log.wait_from(Offset(i64::MAX), |_| log.lacks_snapshot().then_some(())).await?;
+        let image = published.wait(when_ready).await?;
+        let written = log.lacks_snapshot().then(|| begin(log, published, &image)).flatten();
+        drop(image);
+
+        if let Some(written) = written
+            && !matches!(written.into_answer().await, Some(Ok(_)))
+        {
+            log.rt().sleep(PAUSE_AFTER_FAILURE).await;
+        }
     }
 }
 
@@ -92,13 +114,22 @@ async fn has_begin(log: &MetadataLog, offset: Offset) -> bool {
     next.records().flatten().any(|record| Mark::of_value(record.payload()) == Some(Mark::Begin))
 }
 
-async fn write(log: &MetadataLog, image: &Image) -> Result<Frozen, LoadError> {
-    let (id, mut records) = (id_of(image), image.snapshot_records()?);
+async fn create(log: &MetadataLog, image: &Image) -> Result<SnapshotWriter, SnapshotWriteError> {
+    let id = id_of(image);
+    if log.lacks_snapshot() {
+        return log.create_lacking_snapshot(id, image.provenance().timestamp_ms).await;
+    }
+
     // A log that does not check its records knows no transactions.
     if !log.shared().config.check_records && has_begin(log, id.end_offset).await {
-        return Err(SnapshotWriteError::InsideTransaction { id, last_possible: None }.into());
+        return Err(SnapshotWriteError::InsideTransaction { id, last_possible: None });
     }
-    let mut writer = log.create_snapshot(id).await?;
+    log.create_snapshot(id).await
+}
+
+async fn write(log: &MetadataLog, image: &Image) -> Result<Frozen, LoadError> {
+    let mut records = image.snapshot_records()?;
+    let mut writer = create(log, image).await?;
     let (mut bytes, mut bounds) = (Vec::new(), vec![0]);
     let mut append = async |bytes: &[u8], bounds: &[usize]| {
         writer.append(&Vec::from_iter(bounds.windows(2).map(|record| &bytes[record[0]..record[1]]))).await

@@ -14,6 +14,10 @@ pub(crate) mod epoch;
 pub(crate) mod fetch;
 pub(crate) mod handle;
 pub(crate) mod leader_batch;
+#[cfg(feature = "loader")]
+mod leader_steps;
+#[cfg(feature = "loader")]
+pub(crate) mod member_steps;
 pub(crate) mod open;
 #[cfg(feature = "metrics")]
 pub(crate) mod publish_metrics;

@@ -48,6 +48,14 @@ impl MetadataLog {
     fn publish_gauges(&self, out: &Publisher<'_>) {
         let is_uring = self.metrics().backend().backend == "uring";
         out.gauge("kraftlog_uring", &[], "1 with the back end uring, otherwise 0.", i64::from(is_uring));
+        let age = i64::try_from(self.metrics().oldest_write_age().as_micros()).unwrap_or(i64::MAX);
+        out.gauge(
+            "kraftlog_oldest_write_age_microseconds",
+            &[],
+            "Age of the oldest write that is not durable.",
+            age,
+        );
+
         let (ends, is_told, segments, bytes) = self.shared().contents.with(|contents| {
             let bytes: u64 = contents.segments().map(|segment| segment.bytes).sum();
             (contents.ends(), contents.is_high_watermark_told, contents.segments().count(), bytes)

@@ -5,10 +5,14 @@
 //! Any thread records and reads them, without a lock.
 
 pub(crate) mod latency;
+mod writes;
 
 use crate::sync::{AtomicU64, Ordering};
-use kraftlog_io::BackendReport;
+use kraftlog_io::{BackendReport, Rt};
 use latency::{Latencies, LatencyHistogram};
+use std::sync::Arc;
+use std::time::Duration;
+use writes::WriteTimes;
 
 macro_rules! metrics {
     (
@@ -25,6 +29,7 @@ macro_rules! metrics {
         #[derive(Debug)]
         pub struct Metrics {
             backend: BackendReport,
+            pub(crate) writes: WriteTimes,
             /// The last value of each series that the recorder got. The lock of std keeps this type `RefUnwindSafe`.
             #[cfg(feature = "metrics")]
             pub(crate) published: std::sync::Mutex<std::collections::HashMap<(String, Vec<::metrics::Label>), u64>>,
@@ -33,9 +38,10 @@ macro_rules! metrics {
         }
 
         impl Metrics {
-            pub(crate) fn new(backend: BackendReport) -> Metrics {
+            pub(crate) fn new(backend: BackendReport, rt: Arc<dyn Rt>) -> Metrics {
                 Metrics {
                     backend,
+                    writes: WriteTimes::new(rt),
                     #[cfg(feature = "metrics")]
                     published: std::sync::Mutex::default(),
                     $($field: AtomicU64::new(0),)*
@@ -106,6 +112,12 @@ impl Metrics {
     /// The back end in use, and why it was chosen, as in the open report.
     pub fn backend(&self) -> &BackendReport {
         &self.backend
+    }
+
+    /// The age of the oldest write that is not durable, or zero if there is none. It grows while the disk
+    /// hangs, which no latency shows. Appends and votes count from their turn in the queue; snapshots do not.
+    pub fn oldest_write_age(&self) -> Duration {
+        self.writes.running().unwrap_or_default()
     }
 
     pub(crate) fn add(counter: &AtomicU64, n: u64) {

@@ -2,45 +2,34 @@
 //!
 //! A higher epoch ends the leadership of whoever hears of it. So the node raises its epoch only when a majority has granted a pre-vote.
 //!
-//! A candidate without records needs all voters. Otherwise two empty voters of three could begin the cluster again, and the third one would lose its records.
+//! A voter with a slow disk stores its vote after the timeout of the request. So a candidate that has lost
+//! for lack of answers asks again in the same epoch. `slow_disks.rs` keeps the others from leaving it.
 
 use super::error::QuorumError;
 use super::leadership::Leadership;
-use super::member::Member;
+use super::member::{Candidacy, Member};
 use super::messages::{Answer, VoteRequest};
+use super::round::{Round, Tally};
 use crate::error::EngineError;
-use crate::values::election::{Election, ReplicaKey, majority_of};
-use crate::values::ids::{Epoch, NodeId, Offset, Voter};
+use crate::values::election::Election;
+use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::vote::VoteOutcome;
 use crate::values::position::EpochEnd;
-use crate::values::target::target;
-use futures_util::future::{Either, select};
-use futures_util::stream::{FuturesUnordered, StreamExt};
-use std::pin::pin;
 use std::sync::Weak;
 
-/// One round of a campaign.
-struct Candidacy<'a> {
-    member: &'a Member,
-    /// The round is lost if this changes.
-    election: Election,
-    own_entry: Voter,
-    needs_all: bool,
-    /// One for each other voter.
-    requests: Vec<VoteRequest>,
-}
-
 impl Member {
-    /// Asks the voters to elect this node. Call it when no leader has answered for some time. It returns a leadership only if a majority of
-    /// the voters has voted for this node, and `None` if the election is lost. Then follow, and try again after a random pause.
-    /// Each answer is an event of `tracing`. **The first election of a cluster needs all voters.**
+    /// Asks the voters to elect this node. Call it when no leader has answered for some time. **It needs a
+    /// majority of voters that are not [new](Member::is_new_voter), or all voters**, as in the first election.
+    ///
+    /// It returns `None` if the election is lost; [`obstacle`](Member::obstacle) says why. Then follow, and
+    /// try again after a random pause. Each answer is an event of `tracing`.
     ///
     /// `ask` sends one request to its [`voter`](VoteRequest::voter), and **needs a timeout**. An error counts as no vote. All voters are asked
     /// at the same time, first for a pre-vote and then for the vote. The call drops the futures whose answers it does not need any more.
     ///
     /// # Errors
     /// This node is no [voter](Member::is_voter), or leads; or its log could not store the election. `Retry` if it campaigns already, if it
-    /// is a [new voter](Member::is_new_voter) that must catch up first, or if a voter is missing in the first election. Report that, and follow.
+    /// has lost as a new voter, or if a majority has lost its records. Report that, and follow.
     /// [`QuorumError::LostLog`] if it is the only voter, and its log directories have a partition that its log does not assign to it.
     /// That can also be a partition that was moved to other brokers, or whose deletion the log no longer has. Only then move it away.
     /// This check reads the log, so it can also fail as a replay does.
@@ -54,37 +43,30 @@ impl Member {
     where
         F: Future<Output = Result<Answer<VoteRequest, bool>, E>>,
     {
-        let _only_campaign = self.inner.campaign.try_lock().ok_or(QuorumError::Campaigning)?;
+        let mut open = self.inner.campaign.try_lock().ok_or(QuorumError::Campaigning)?;
         let before = self.election();
         self.check_is_no_leader(before)?;
-        let epoch = before
-            .epoch
-            .0
-            .checked_add(1)
-            .map(Epoch)
-            .ok_or(QuorumError::EpochsUsedUp { epoch: before.epoch })?;
+        let next_epoch = before.epoch.0.checked_add(1).map(Epoch);
+        let next_epoch = next_epoch.ok_or(QuorumError::EpochsUsedUp { epoch: before.epoch })?;
 
-        self.inner.contact.lock().heard = Weak::new();
-        let pre_votes =
-            Candidacy::new(self, before, true).ok_or(QuorumError::NotAVoter { node: self.id() })?;
-        pre_votes.check()?;
-        if pre_votes.is_alone() {
-            self.check_log_has_partitions().await?;
-        }
-        if pre_votes.run(&mut ask).await?.is_none() {
-            return Ok(None);
-        }
+        let Some((pre_votes, tally)) = self.win_pre_votes(before, &mut ask).await? else { return Ok(None) };
 
-        // Until its own vote is stored, an older leader can change the log and the voters. So the second round reads them again.
-        let Some(election) = self.vote_for_itself(epoch).await? else { return Ok(None) };
-        let votes = Candidacy::new(self, election, false);
-        // A new voter trusts that a candidate without records has had the pre-votes of all.
-        let Some(votes) = votes.filter(|votes| votes.needs_all == pre_votes.needs_all) else {
-            return Ok(None);
+        let slow_write = self.slow_election().filter(|_| !pre_votes.is_alone());
+        let can_be_won = |open: &Candidacy| !tally.granting.iter().any(|voter| open.denying.contains(voter));
+        let candidacy = match (open.take().filter(|open| open.election == before), slow_write) {
+            (Some(open), _) if slow_write.is_some() || can_be_won(&open) => Some(open),
+            (_, Some(write)) => return self.lose(QuorumError::SlowDisk { write }),
+            (_, None) => self.vote_for_itself(next_epoch, &pre_votes).await?,
         };
-        let Some(granting) = votes.run(&mut ask).await? else { return Ok(None) };
+        let Some(candidacy) = candidacy else { return Ok(None) };
 
-        Leadership::begin(self, epoch, &votes.own_entry, &granting).await
+        let Some(votes) = pre_votes.votes(candidacy.election) else { return Ok(None) };
+        let Some(tally) = votes.run(&mut ask).await? else { return Ok(None) };
+        if !votes.is_won(&tally) {
+            *open = Some(Candidacy { denying: tally.denying.clone(), ..candidacy });
+            return self.lose(votes.explain_loss(tally));
+        }
+        Leadership::begin(self, &candidacy, &tally.granting).await
     }
 
     /// As [`campaign`](Member::campaign), for the only voter of a quorum, which needs no network.
@@ -101,132 +83,72 @@ impl Member {
         }
     }
 
+    async fn win_pre_votes<F, E>(
+        &self,
+        election: Election,
+        ask: &mut impl FnMut(VoteRequest) -> F,
+    ) -> Result<Option<(Round<'_>, Tally)>, EngineError>
+    where
+        F: Future<Output = Result<Answer<VoteRequest, bool>, E>>,
+    {
+        self.inner.contact.lock().heard = Weak::new();
+        let mut round = Round::pre_votes(self, election).ok_or(QuorumError::NotAVoter { node: self.id() })?;
+        if round.is_alone() {
+            self.check_may_lead_alone().await?;
+        } else if let Some(write) = self.slow_write() {
+            return self.lose(QuorumError::SlowDisk { write });
+        }
+
+        while let Some(tally) = round.run(ask).await? {
+            if round.is_won(&tally) {
+                return Ok(Some((round, tally)));
+            }
+            if round.needs_all || !tally.missing.is_empty() {
+                return self.lose(round.explain_loss(tally));
+            }
+            // Those that have denied may be new voters.
+            round.needs_all = true;
+        }
+        Ok(None)
+    }
+
+    /// No other voter could keep this node from leading without the records of its cluster.
+    async fn check_may_lead_alone(&self) -> Result<(), EngineError> {
+        // It has met other voters, and its log may lack the records that have added them.
+        if self.log().new_voter_mark().is_some() {
+            return Err(QuorumError::NewVoter { node: self.id(), missing: Vec::new() }.into());
+        }
+        if self.ends().end == Offset::ZERO && self.inner.contact.lock().has_met_other_voter_set {
+            return Err(self.other_voter_set().into());
+        }
+        self.check_log_has_partitions().await
+    }
+
     /// `None` if the node has meanwhile voted for another one, or has heard of a leader or of a later epoch.
-    async fn vote_for_itself(&self, epoch: Epoch) -> Result<Option<Election>, EngineError> {
+    async fn vote_for_itself(
+        &self,
+        epoch: Epoch,
+        pre_votes: &Round<'_>,
+    ) -> Result<Option<Candidacy>, EngineError> {
+        let since = self.log().rt().monotonic();
+
         // With the highest offset, the comparison of the logs passes, also while appends still run.
-        let position = EpochEnd { epoch: Epoch(epoch.0 - 1), end_offset: Offset(i64::MAX) };
+        let highest = EpochEnd { epoch: Epoch(epoch.0 - 1), end_offset: Offset(i64::MAX) };
+        let position = if pre_votes.begins_cluster() { pre_votes.position } else { highest };
         let outcome = self.log().vote(epoch, self.key().into(), position).await?;
 
         let election = self.election();
         let is_candidate =
             outcome == VoteOutcome::Granted && election.epoch == epoch && election.leader.is_none();
-        Ok(is_candidate.then_some(election))
-    }
-}
-
-impl Candidacy<'_> {
-    /// `None` if the node is no voter.
-    fn new(member: &Member, election: Election, is_pre_vote: bool) -> Option<Candidacy<'_>> {
-        let (voters, position) = (member.voters(), member.log().position());
-        let own_entry = member.own_entry(&voters)?.clone();
-        let needs_all = position.end_offset == Offset::ZERO;
-
-        let others = voters.iter().filter(|voter| voter.id != own_entry.id);
-        let requests = others.map(|voter| VoteRequest {
-            cluster: member.cluster(),
-            voter: ReplicaKey::from(voter),
-            candidate: member.key(),
-            epoch: election.epoch,
-            position,
-            is_pre_vote,
-            needs_all,
-        });
-        Some(Candidacy { member, election, requests: requests.collect(), own_entry, needs_all })
+        Ok(is_candidate.then_some(Candidacy { election, since, denying: Vec::new() }))
     }
 
-    /// No other voter could keep such a node from leading without the records of its cluster.
-    fn is_alone(&self) -> bool {
-        self.requests.is_empty()
-    }
-
-    /// Refuses a campaign that must not be won.
-    fn check(&self) -> Result<(), QuorumError> {
-        let begins_alone = self.needs_all && self.is_alone();
-        let may_lack_records = !self.needs_all && self.member.must_catch_up();
-
-        if may_lack_records || (begins_alone && self.member.is_marked_new()) {
-            return Err(QuorumError::NewVoter { node: self.member.id() });
-        }
-        if begins_alone && self.member.inner.contact.lock().has_met_other_voter_set {
-            return Err(self.member.other_voter_set());
-        }
-        Ok(())
-    }
-
-    /// The voters that have granted the request, with this node, as soon as they are enough. `None` if the round is lost.
-    async fn run<F, E>(
-        &self,
-        ask: &mut impl FnMut(VoteRequest) -> F,
-    ) -> Result<Option<Vec<NodeId>>, EngineError>
-    where
-        F: Future<Output = Result<Answer<VoteRequest, bool>, E>>,
-    {
-        // The change is looked at first. After it, the requests may have the log of a newer epoch.
-        match select(pin!(self.member.election_changed(self.election)), pin!(self.count(ask))).await {
-            Either::Left((changed, _)) => changed.map(|_| None),
-            Either::Right((counted, _)) => counted,
+    /// A loss is an error only if the operator may have to act.
+    fn lose<T>(&self, reason: QuorumError) -> Result<Option<T>, EngineError> {
+        self.note_obstacle(reason.clone());
+        match reason {
+            QuorumError::NotElected { .. } | QuorumError::SlowDisk { .. } => Ok(None),
+            reason => Err(reason.into()),
         }
     }
-
-    async fn count<F, E>(
-        &self,
-        ask: &mut impl FnMut(VoteRequest) -> F,
-    ) -> Result<Option<Vec<NodeId>>, EngineError>
-    where
-        F: Future<Output = Result<Answer<VoteRequest, bool>, E>>,
-    {
-        let mut open = FuturesUnordered::new();
-        for request in &self.requests {
-            let answer = ask(request.clone());
-            open.push(async move { answer.await.ok().filter(|answer| belongs_to(answer, request)) });
-        }
-
-        let voters = self.requests.len() + 1;
-        let needed = if self.needs_all { voters } else { majority_of(voters) };
-        let mut granting = vec![self.member.id()];
-        let mut is_denied = false;
-        while granting.len() < needed {
-            // A node that needs all voters hears each of them, so that it can say which ones are missing.
-            if self.needs_all && open.is_empty() {
-                return self.explain_loss(&granting, is_denied).map_or(Ok(None), |reason| Err(reason.into()));
-            }
-            if !self.needs_all && granting.len() + open.len() < needed {
-                return Ok(None);
-            }
-
-            let Some(answer) = open.next().await.flatten() else { continue };
-            let VoteRequest { voter, is_pre_vote, .. } = answer.request;
-            tracing::info!(target: target!(), voter = %voter.id, is_pre_vote, result = ?answer.result, "a voter has answered");
-
-            self.member.learn(&answer).await?;
-            is_denied |= answer.result == Ok(false);
-            if answer.result == Ok(true) && answer.epoch == self.election.epoch {
-                granting.push(voter.id);
-            }
-        }
-        Ok(Some(granting))
-    }
-
-    /// Why a candidate without records has lost, if its operator may have to act.
-    fn explain_loss(&self, granting: &[NodeId], is_denied: bool) -> Option<QuorumError> {
-        if self.member.election() != self.election {
-            return None;
-        }
-        if is_denied {
-            return self.member.must_catch_up().then_some(QuorumError::NewVoter { node: self.member.id() });
-        }
-
-        let asked = self.requests.iter().map(|request| request.voter.id);
-        let missing = asked.filter(|id| !granting.contains(id)).collect();
-        Some(QuorumError::NeedsAllVoters { missing })
-    }
-}
-
-/// The answer of another voter, or of another round, is no answer.
-fn belongs_to(answer: &Answer<VoteRequest, bool>, request: &VoteRequest) -> bool {
-    let belongs = answer.request == *request && answer.from == request.voter.id;
-    if !belongs {
-        tracing::warn!(target: target!(), voter = %request.voter.id, "the answer to a vote has another request or sender, and does not count");
-    }
-    belongs
 }

@@ -132,7 +132,7 @@ fn value(
 
 /// One batch if the records fit, or else a transaction.
 fn pack(term: &Term, values: &[Vec<u8>], version: MetadataVersion) -> Result<Vec<LeaderBatch>, EngineError> {
-    let (config, now_ms) = (&term.log.shared().config, term.log.now_ms());
+    let (config, now_ms) = (term.log.options(), term.log.now_ms());
     let build = |values: &[Vec<u8>]| LeaderBatch::build(config, term.epoch, now_ms, values);
     if fitting(config, values) >= values.len() || !version.has_transactions() {
         return Ok(vec![build(values)?]);

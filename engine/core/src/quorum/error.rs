@@ -1,5 +1,6 @@
 //! The errors that this module adds to those of the log.
 
+use super::messages::Refusal;
 use crate::error::EngineError;
 use crate::values::error::ErrorKind;
 use crate::values::ids::{Epoch, Leader, NodeId, Offset};
@@ -7,6 +8,7 @@ use crate::values::outcome::append::AppendError;
 use kraftlog_codecs::features::MetadataVersion;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 /// A refusal of this module. Calls return it inside an [`EngineError`].
 #[derive(Debug, Clone, thiserror::Error)]
@@ -45,10 +47,11 @@ pub enum QuorumError {
     #[non_exhaustive]
     NotAVoter { node: NodeId },
     #[error(
-        "node {node} may have forgotten votes or records: no leader has brought it up to date on kraftlog since its format, or since the loss of its quorum-state; start enough other voters to elect a leader without it. Only if they are lost for good, the cluster needs `kraftlog restore`"
+        "node {node} may have forgotten votes or records, after its format or the loss of its quorum-state, so it counts only in an election by all voters{}; start the other voters. Only if they are lost for good, or have lost their records, the cluster needs `kraftlog restore`",
+        clause(", and has no answer of", missing)
     )]
     #[non_exhaustive]
-    NewVoter { node: NodeId },
+    NewVoter { node: NodeId, missing: Vec<NodeId> },
     #[error(
         "this node has no records, so it needs the votes of all voters, but lacks those of {}; start all voters, and check that they have the same first voters and cluster id",
         list(missing)
@@ -131,7 +134,7 @@ pub enum QuorumError {
     #[error("node {node} is a voter already; to replace its directory, remove it first")]
     #[non_exhaustive]
     AlreadyVoter { node: NodeId },
-    #[error("node {node} is not a voter, so nothing was removed")]
+    #[error("node {node} is not a voter, or is one with another directory, so nothing was changed")]
     #[non_exhaustive]
     UnknownVoter { node: NodeId },
     #[error(
@@ -145,7 +148,7 @@ pub enum QuorumError {
     #[non_exhaustive]
     NotFetching { node: NodeId },
     #[error(
-        "node {node} needs one endpoint with a host and a port for each listener of the leader: {}",
+        "node {node} needs an endpoint for the leader's listener {}; each endpoint needs a host, a port, and a name of its own",
         list(listeners)
     )]
     #[non_exhaustive]
@@ -169,6 +172,43 @@ pub enum QuorumError {
     )]
     #[non_exhaustive]
     LostLog { partition: PathBuf },
+    #[error(
+        "the voters {} have lost their records, so the others may lack committed ones, and nobody can be elected; stop all voters, keep their directories, and run `kraftlog restore` with the newest copy of the log",
+        list(voters)
+    )]
+    #[non_exhaustive]
+    MajorityLost { voters: Vec<NodeId> },
+    #[error(
+        "this node was not elected{}{}",
+        clause("; check the process, the disk, and the address of the missing voters", missing),
+        clause(
+            "; these voters have a leader, a longer log, another candidate, or a slow disk, or are new:",
+            denying
+        )
+    )]
+    #[non_exhaustive]
+    NotElected { denying: Vec<NodeId>, missing: Vec<NodeId> },
+    #[error("node {by} refuses the fetches of this node with the error code {}; {}", refusal.code(), advice(*refusal))]
+    #[non_exhaustive]
+    NotServed { by: NodeId, refusal: Refusal },
+    #[error(
+        "this node does not campaign now, because a write to its metadata directory has taken {} ms; check its disk",
+        write.as_millis()
+    )]
+    #[non_exhaustive]
+    SlowDisk { write: Duration },
+    #[error(
+        "this node has stopped leading epoch {epoch}, because a write to {} is not durable after {} ms; check that disk",
+        dir.display(),
+        write.as_millis()
+    )]
+    #[non_exhaustive]
+    LeaderCannotStore { epoch: Epoch, write: Duration, dir: PathBuf },
+    #[error(
+        "this node has stopped leading epoch {epoch}, because too few of the voters that fetch store the records below offset {end}; check their disks, and the errors of their fetches"
+    )]
+    #[non_exhaustive]
+    MajorityCannotStore { epoch: Epoch, end: Offset },
 }
 
 impl QuorumError {
@@ -176,11 +216,19 @@ impl QuorumError {
     pub fn kind(&self) -> ErrorKind {
         use QuorumError as E;
         match self {
-            E::Ended { .. } | E::NoMajority { .. } | E::HandingOver { .. } => ErrorKind::LeadershipEnded,
+            E::Ended { .. }
+            | E::NoMajority { .. }
+            | E::HandingOver { .. }
+            | E::LeaderCannotStore { .. }
+            | E::MajorityCannotStore { .. } => ErrorKind::LeadershipEnded,
             E::Campaigning
             | E::ChangePending
             | E::NotFetching { .. }
             | E::NewVoter { .. }
+            | E::MajorityLost { .. }
+            | E::NotElected { .. }
+            | E::NotServed { .. }
+            | E::SlowDisk { .. }
             | E::NeedsAllVoters { .. }
             | E::DuplicateVoter { .. }
             | E::AheadOfLeader { .. }
@@ -215,6 +263,21 @@ impl From<QuorumError> for EngineError {
     fn from(error: QuorumError) -> EngineError {
         EngineError::new(error.kind(), error)
     }
+}
+
+fn advice(refusal: Refusal) -> &'static str {
+    match refusal {
+        Refusal::Unconfirmed => {
+            "it serves a new voter after it has heard the others, so start them if this lasts"
+        }
+        Refusal::UnknownEpoch => "it leads an older epoch, so let it hand over if this lasts",
+        _ => "if this lasts, read the messages of that node",
+    }
+}
+
+/// The text with the nodes, or nothing if there are none.
+fn clause(text: &str, nodes: &[NodeId]) -> String {
+    if nodes.is_empty() { String::new() } else { format!("{text} {}", list(nodes)) }
 }
 
 fn list(items: &[impl ToString]) -> String {

@@ -3,14 +3,12 @@
 use super::member::Member;
 use super::messages::{Answer, FetchReply, FetchRequest, NEW_VOTER, Refusal, Wanted};
 use super::term::Term;
-use crate::contents::log::Contents;
 use crate::contents::replicas::{Replicas, Report};
 use crate::error::EngineError;
-use crate::log::fetch::{FetchAnswer, validate_fetch};
-use crate::values::election::{Election, ReplicaKey, distinct_voters};
+use crate::log::fetch::FetchAnswer;
+use crate::values::election::{Election, ReplicaKey};
 use crate::values::error::ErrorKind;
 use crate::values::ids::{Offset, SnapshotId};
-use crate::values::position::Validity;
 use crate::values::snapshot::fault::SnapshotError;
 use crate::values::snapshot::transfer::SnapshotBytes;
 use futures_util::future::select;
@@ -88,7 +86,7 @@ async fn serve(
 
     match request.wanted {
         Wanted::Records { position, high_watermark } => {
-            let limit = || log.shared().contents.with(|contents| limit_for(contents, request.replica));
+            let limit = || log.limit_for(request.replica);
 
             // If this fetch raises the high watermark, that is news also for a follower that does not tell its own.
             let known = high_watermark.clamp(FetchAnswer::NO_HIGH_WATERMARK, committed_before);
@@ -121,8 +119,9 @@ fn admit(replicas: &mut Replicas, voters: &[ReplicaKey], request: &FetchRequest)
         return Err(Refusal::DuplicateVoter);
     }
 
-    let is_new = matches!(request.wanted, Wanted::Records { high_watermark: NEW_VOTER, .. });
-    if is_new && !replicas.confirm_for_new(voters, request.replica) {
+    if let Wanted::Records { position, high_watermark: NEW_VOTER } = request.wanted
+        && !replicas.confirm_for_new(voters, request.replica, position.end_offset)
+    {
         return Err(Refusal::Unconfirmed);
     }
     Ok(())
@@ -137,9 +136,7 @@ async fn snapshot_part(
     position: u64,
 ) -> Result<SnapshotBytes, SnapshotError> {
     let replace_sent = |sent| {
-        term.log.shared().contents.change_quietly(|contents| {
-            contents.with_replicas(term.epoch, |replicas, _| replicas.replace_sent(request.replica, sent))?
-        })
+        term.log.with_replicas(term.epoch, |replicas, _| replicas.replace_sent(request.replica, sent))?
     };
 
     if position == 0 && replace_sent(None) == Some(id) {
@@ -152,18 +149,6 @@ async fn snapshot_part(
         replace_sent(Some(id));
     }
     Ok(part)
-}
-
-/// The end of the records that a replica may have, unless it may have all. One that is no voter gets a change of the voters only after its commit.
-///
-/// If only a removed voter had that record, it would not campaign. It would also refuse its vote to the shorter logs of the others, which
-/// may still need it.
-fn limit_for(contents: &Contents, replica: ReplicaKey) -> Option<Offset> {
-    let (changed_at, set) = contents.control().last_voters()?;
-    let committed = contents.ends().high_watermark;
-
-    let is_voter = || replica.entry_in(distinct_voters(set)).is_some();
-    (changed_at? >= committed && !is_voter()).then_some(committed)
 }
 
 /// The length of the batches that end at or before `end`.
@@ -179,28 +164,24 @@ fn len_below(bytes: &[u8], end: Offset) -> usize {
 
 /// Notes the fetch, and commits what a majority now has. Returns true if the follower's log is a prefix of the leader's. Any other log counts as empty.
 fn count(term: &Term, request: &FetchRequest) -> Result<bool, Refusal> {
-    let shared = term.log.shared();
-    let (is_prefix, is_news) = shared.contents.change_quietly(|contents| {
-        let report = report_of(contents, request.wanted);
-        let before = contents.ends().high_watermark;
-
-        let noted = contents.change_replicas_and_commit(term.epoch, |replicas, voters| {
-            admit(replicas, voters, request)?;
-            Ok(replicas.note(voters, request.replica, report.unwrap_or_default()))
-        });
-        let was_awaited = noted.transpose()? == Some(true);
-        Ok((report.is_some(), was_awaited || contents.ends().high_watermark > before))
-    })?;
-
-    if is_news {
-        shared.contents.wake_after_progress();
-    }
-    Ok(is_prefix)
+    let position = match request.wanted {
+        Wanted::Records { position, .. } => Some(position),
+        Wanted::Snapshot { .. } => None,
+    };
+    term.log.count_fetch(term.epoch, position, |replicas, voters, is_prefix| {
+        admit(replicas, voters, request)?;
+        Ok(replicas.note(voters, request.replica, report_of(request.wanted, is_prefix)))
+    })
 }
 
-/// `None` unless the follower's log is a prefix of the leader's.
-fn report_of(contents: &Contents, wanted: Wanted) -> Option<Report> {
-    let Wanted::Records { position, high_watermark } = wanted else { return None };
-    let report = Report { end: position.end_offset, can_vote: high_watermark >= Offset::ZERO };
-    matches!(validate_fetch(contents, position), Ok(Validity::Valid)).then_some(report)
+fn report_of(wanted: Wanted, is_prefix: bool) -> Report {
+    match wanted {
+        Wanted::Records { position, high_watermark } if is_prefix => {
+            Report { end: position.end_offset, can_vote: high_watermark >= Offset::ZERO, snapshot_part: None }
+        }
+        Wanted::Records { .. } => Report::default(),
+        Wanted::Snapshot { id, position } => {
+            Report { snapshot_part: Some((id, position)), ..Report::default() }
+        }
+    }
 }

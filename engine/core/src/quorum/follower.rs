@@ -5,6 +5,7 @@ use super::member::Member;
 use super::messages::{Answer, FetchReply, FetchRequest, NEW_VOTER, Refusal, Wanted};
 use crate::error::EngineError;
 use crate::log::fetch::{FetchAnswer, FetchError, FetchOutcome};
+use crate::log::member_steps::FetchState;
 use crate::log::snapshot::receive::SnapshotReceiver;
 use crate::values::ids::{Epoch, Leader};
 use crate::values::outcome::truncate::TruncateError;
@@ -42,22 +43,12 @@ impl Follower {
     /// # Errors
     /// This node leads, or its log is closed or fenced.
     pub fn request(&self) -> Result<FetchRequest, EngineError> {
-        let shared = self.member.log().shared();
-
-        // In one step: the leader of one epoch must not be told of the log that this node had in another.
-        let (election, records) = shared.log_queue.with(|order, _| {
-            shared.contents.with(|contents| {
-                let high_watermark = match contents.first_high_watermark {
-                    _ if order.is_marked_new => NEW_VOTER,
-                    Some(_) => contents.ends().high_watermark,
-                    None => FetchAnswer::NO_HIGH_WATERMARK,
-                };
-                let records = Wanted::Records { position: contents.durable_position(), high_watermark };
-                (order.election(shared.config.node_id, contents), records)
-            })
-        });
+        let FetchState { election, durable, high_watermark, is_marked_new } = self.member.log().fetch_state();
         self.member.check_is_no_leader(election)?;
 
+        let high_watermark =
+            if is_marked_new { NEW_VOTER } else { high_watermark.unwrap_or(FetchAnswer::NO_HIGH_WATERMARK) };
+        let records = Wanted::Records { position: durable, high_watermark };
         Ok(FetchRequest {
             cluster: self.member.cluster(),
             leader: election.leader,
@@ -72,6 +63,7 @@ impl Follower {
     /// change the records.
     ///
     /// Returns true if the current leader has served the request: restart your timer, and send the next one. After false, pause for a moment.
+    /// If the leader has refused it, [`Member::obstacle`] says why.
     ///
     /// # Errors
     /// The answer is damaged, is for another node, comes from another cluster or voter set, or would remove committed records; another node has this
@@ -87,6 +79,7 @@ impl Follower {
         }
         self.member.admit_sender(&answer)?;
         self.member.learn_from_own_cluster(&answer).await?;
+        self.note_refusal(&answer);
         self.check_is_not_ahead(&answer)?;
 
         // Snapshots with one id have other bytes on each node, so a transfer ends with its leader.
@@ -123,11 +116,24 @@ impl Follower {
         applied?;
 
         self.heard = Arc::new(leader.epoch);
-        self.member.inner.contact.lock().heard = Arc::downgrade(&self.heard);
+        let mut contact = self.member.inner.contact.lock();
+        (contact.heard, contact.obstacle) = (Arc::downgrade(&self.heard), None);
         Ok(true)
     }
 
-    /// A leader hears of a voter's higher epoch when it announces itself, but never of an observer's.
+    /// The refusals that only lead to another node or snapshot are no obstacles.
+    fn note_refusal(&self, answer: &Answer<FetchRequest, FetchReply>) {
+        let Err(refusal) = answer.result else { return };
+        let is_hint = match refusal {
+            Refusal::UnknownEpoch => answer.leader != Some(answer.from),
+            refusal => matches!(refusal, Refusal::OldEpoch | Refusal::NotLeader | Refusal::SnapshotNotFound),
+        };
+        if !is_hint {
+            self.member.note_obstacle(QuorumError::NotServed { by: answer.from, refusal });
+        }
+    }
+
+    /// A leader hears of a voter's higher epoch in its next pre-vote, but never of an observer's.
     fn check_is_not_ahead(&self, answer: &Answer<FetchRequest, FetchReply>) -> Result<(), QuorumError> {
         let (Err(Refusal::UnknownEpoch), Some(node)) = (&answer.result, answer.leader) else { return Ok(()) };
         let own = self.member.election();
@@ -151,7 +157,8 @@ impl Follower {
         let log = self.member.log();
 
         // The work of a dropped call may still run. Until its end, each request would be the same one.
-        if log.shared().log_queue.with(|order, _| order.holds > 0 || order.next != asked.end_offset) {
+        if !log.continues_at(asked.end_offset) {
+            log.replacements_stored().await?;
             return Ok(log.flush().await?);
         }
         if self.transfer.is_some() || log.position() != asked {

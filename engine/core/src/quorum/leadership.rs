@@ -2,15 +2,17 @@
 
 use super::draft::Draft;
 use super::error::QuorumError;
-use super::member::Member;
+use super::member::{Candidacy, Member};
 use super::messages::{BeginEpochRequest, EndEpochRequest};
+use super::slow_disks::Checks;
 use super::term::Term;
 use crate::contents::observed::Watch;
 use crate::contents::replicas::Replicas;
 use crate::error::EngineError;
 use crate::sync::Mutex;
 use crate::values::election::ReplicaKey;
-use crate::values::ids::{Epoch, Leader, NodeId, Offset, Voter};
+use crate::values::ids::{Epoch, Leader, NodeId, Offset};
+use crate::values::target::target;
 use futures_util::future::{Either, select};
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_image::Image;
@@ -37,6 +39,7 @@ struct Inner {
     member: Member,
     term: Term,
     phase: Mutex<Phase>,
+    checks: Mutex<Checks>,
     activation: futures_util::lock::Mutex<()>,
     /// With it, followers can fetch a batch during its sync.
     _watch: Watch,
@@ -70,28 +73,29 @@ impl Leadership {
     /// Stores the leadership, and queues the first batch of its epoch. `None` if a newer epoch has begun meanwhile.
     pub(super) async fn begin(
         member: &Member,
-        epoch: Epoch,
-        own_entry: &Voter,
+        candidacy: &Candidacy,
         granting: &[NodeId],
     ) -> Result<Option<Leadership>, EngineError> {
-        let log = member.log();
-        log.shared()
-            .contents
-            .change_quietly(|contents| contents.start_counting(Replicas::new(epoch, member.key())));
+        let (log, epoch) = (member.log(), candidacy.election.epoch);
+        let Some(own_entry) = member.configured_entry() else { return Ok(None) };
+        log.start_counting(Replicas::new(epoch, member.key()));
 
         // From here on, an error or a dropped future ends the term.
         let inner = Inner {
             member: member.clone(),
             term: Term { log: log.clone(), epoch },
             phase: Mutex::new(Phase::Elected),
+            checks: Mutex::new(Checks::new(member)),
             activation: futures_util::lock::Mutex::new(()),
             _watch: log.watch(),
         };
-        match log.become_leader(epoch, own_entry, granting).await {
-            Ok(_) => Ok(Some(Leadership { inner: Arc::new(inner) })),
-            Err(_) if log.has_passed(epoch) => Ok(None),
-            Err(error) => Err(error.into()),
+        if let Err(error) = log.become_leader(epoch, &own_entry, granting).await {
+            return if log.has_passed(epoch) { Ok(None) } else { Err(error.into()) };
         }
+
+        inner.checks.lock().begin(member, candidacy.since);
+        member.inner.contact.lock().obstacle = None;
+        Ok(Some(Leadership { inner: Arc::new(inner) }))
     }
 
     /// The epoch.
@@ -158,30 +162,40 @@ impl Leadership {
     /// Give their answers to [`Member::learn`]. There are none after the end of the leadership.
     #[must_use = "send these requests"]
     pub fn announcements(&self) -> Vec<BeginEpochRequest> {
-        let silent = self.with_replicas(Replicas::take_silent).unwrap_or_default();
+        let silent = self.term().with_replicas(Replicas::take_silent).unwrap_or_default();
 
         let request =
             |voter| BeginEpochRequest { cluster: self.member().cluster(), voter, leader: self.leader() };
         silent.into_iter().map(request).collect()
     }
 
-    /// Ends the leadership unless a majority of the voters has fetched since the last call, or since the election. Kafka does this every three
-    /// seconds. Without it, the clients of a leader that has lost its followers wait for ever.
+    /// Ends a leadership that cannot commit. Call it every three seconds, as Kafka does. Without it, the
+    /// clients of such a leader wait for ever. An only voter passes each check.
+    ///
+    /// It fails if, since the last call or the election:
+    /// - no majority of the voters has fetched;
+    /// - one write of this node has been waiting for the disk, for at least half a second;
+    /// - or, for as long, no majority has stored any of the records that wait.
+    ///
+    /// If the disks of all nodes are slow, the next leader waits longer, for up to five minutes.
     ///
     /// # Errors
     /// The leadership is over.
     pub fn check_quorum(&self) -> Result<(), EngineError> {
-        let has_majority = self.with_replicas(|replicas, voters| {
-            let has_majority = replicas.has_heard_majority(voters);
-            replicas.begin_check(voters);
-            has_majority
-        })?;
-        // A change of the voters may wait for a node that is known to be silent now.
-        self.term().log.shared().contents.wake_all();
+        let term = self.term();
+        term.check()?;
 
-        if !has_majority {
-            self.term().end();
-            return Err(QuorumError::NoMajority { epoch: self.epoch() }.into());
+        let reason = self.inner.checks.lock().run(self.member(), term)?;
+        if let Some(reason) = reason {
+            term.end();
+            tracing::warn!(target: target!(), "{reason}");
+            return Err(reason.into());
+        }
+
+        // The activation may wait for a read, and no client can append until then.
+        let is_activating = self.inner.activation.try_lock().is_none();
+        if is_activating && self.member().metrics().writes.running().is_none() {
+            term.log.probe_disk();
         }
         Ok(())
     }
@@ -189,7 +203,7 @@ impl Leadership {
     /// The voters and observers that have fetched. The list is empty after the end of the leadership.
     pub fn replicas(&self) -> Vec<Replica> {
         let replica = |(key, end)| Replica { key, end };
-        self.with_replicas(|replicas, _| replicas.ends().map(replica).collect()).unwrap_or_default()
+        self.term().with_replicas(|replicas, _| replicas.ends().map(replica).collect()).unwrap_or_default()
     }
 
     /// Refuses new appends, waits until the queued ones are committed or `timer` ends, and [resigns](Leadership::resign). After that commit, no
@@ -200,7 +214,7 @@ impl Leadership {
     pub async fn hand_over(&self, timer: impl Future<Output = ()>) -> EndEpochRequest {
         *self.inner.phase.lock() = Phase::HandingOver;
 
-        select(pin!(self.term().committed(self.term().queued_end())), pin!(timer)).await;
+        select(pin!(self.term().committed(self.term().log.queued_end())), pin!(timer)).await;
         self.resign()
     }
 
@@ -210,7 +224,8 @@ impl Leadership {
         successors.retain(|voter| voter.id != self.member().id());
         // After the end, nothing is known of their logs, and any order will do.
         let _ = self
-            .with_replicas(|replicas, _| successors.sort_by_key(|voter| Reverse(replicas.end_of(*voter))));
+            .term()
+            .with_replicas(|replicas, _| successors.sort_by_key(|voter| Reverse(replicas.rank(*voter))));
 
         self.term().end();
         EndEpochRequest { cluster: self.member().cluster(), leader: self.leader(), successors }
@@ -244,19 +259,6 @@ impl Leadership {
         }
     }
 
-    pub(super) fn with_replicas<T>(
-        &self,
-        step: impl FnOnce(&mut Replicas, &[ReplicaKey]) -> T,
-    ) -> Result<T, EngineError> {
-        let term = self.term();
-        term.check()?;
-        term.log
-            .shared()
-            .contents
-            .change_quietly(|contents| contents.with_replicas(term.epoch, step))
-            .ok_or_else(|| term.end())
-    }
-
     fn leader(&self) -> Leader {
         Leader { node: self.member().id(), epoch: self.epoch() }
     }
@@ -264,7 +266,7 @@ impl Leadership {
     async fn first_draft(&self) -> Result<Draft, EngineError> {
         let (term, loader) = (self.term(), self.member().loader());
 
-        let end = term.queued_end();
+        let end = term.log.queued_end();
         term.committed(end).await?;
         let replayed = loader.replayed(end).await?;
 

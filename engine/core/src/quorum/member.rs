@@ -8,12 +8,11 @@ use crate::error::EngineError;
 use crate::loader::Loader;
 use crate::log::handle::MetadataLog;
 use crate::metrics::Metrics;
-use crate::node::{ClusterId, Listener, Node, NodeConfig};
+use crate::node::{ClusterId, Node, NodeConfig};
 use crate::sync::Mutex;
 use crate::values::config::{LogConfig, Role};
 use crate::values::election::{Election, ReplicaKey, distinct_voters};
-use crate::values::ids::{Endpoint, Epoch, Leader, NodeId, Voter};
-use crate::values::outcome::close::WaitError;
+use crate::values::ids::{Epoch, Leader, NodeId, Voter};
 use crate::values::outcome::open_report::OpenReport;
 use crate::values::outcome::vote::QuorumWriteError;
 use crate::values::target::target;
@@ -22,6 +21,7 @@ use kraftlog_io::task::unblock;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 /// A voter or an observer of a quorum, with its open log and its loader.
 ///
@@ -44,7 +44,17 @@ pub(super) struct Inner {
     /// The locks of the directories, unless the program keeps them.
     node: Mutex<Option<Node>>,
     pub(super) contact: Mutex<Contact>,
-    pub(super) campaign: futures_util::lock::Mutex<()>,
+    /// A campaign holds this lock. It leaves its candidacy here if it has lost the round of votes.
+    pub(super) campaign: futures_util::lock::Mutex<Option<Candidacy>>,
+}
+
+/// An epoch in which this node has voted for itself, and has not led.
+pub(super) struct Candidacy {
+    pub(super) election: Election,
+    /// When it began to store that vote.
+    pub(super) since: Duration,
+    /// The voters that have denied their votes in the last round.
+    pub(super) denying: Vec<NodeId>,
 }
 
 /// What the node has heard of the others since its start. A voter grants no pre-vote while its leader is known to be alive.
@@ -56,6 +66,9 @@ pub(super) struct Contact {
     pub(super) resigned: Option<Epoch>,
     /// A node has refused this one because of its static voters.
     pub(super) has_met_other_voter_set: bool,
+    pub(super) obstacle: Option<QuorumError>,
+    /// For how long this node waits for the disks as a leader; see `slow_disks.rs`.
+    pub(super) grace: Duration,
 }
 
 impl Contact {
@@ -104,11 +117,11 @@ impl Member {
             report,
             node: Mutex::new(None),
             contact: Mutex::default(),
-            campaign: futures_util::lock::Mutex::new(()),
+            campaign: futures_util::lock::Mutex::new(None),
         };
 
         let member = Member { inner: Arc::new(inner) };
-        member.mark_if_vote_is_outdated().await?;
+        member.mark_what_was_lost().await?;
         Ok(member)
     }
 
@@ -136,14 +149,6 @@ impl Member {
     /// The id of this node, with that of its metadata directory. A broker names no directory, so that no leader of this crate takes it for a voter.
     pub fn key(&self) -> ReplicaKey {
         self.inner.key
-    }
-
-    /// The addresses of this controller, for [`add_voter`](super::Leadership::add_voter). A listener without a host is left out.
-    pub fn endpoints(&self) -> Vec<Endpoint> {
-        let endpoint = |Listener { name, host, port }| {
-            Some(Endpoint { name, host: host?, port: port.try_into().ok()?, ..Endpoint::default() })
-        };
-        self.config().controller_listeners().iter().cloned().filter_map(endpoint).collect()
     }
 
     /// The configuration.
@@ -208,9 +213,21 @@ impl Member {
     /// # Errors
     /// The log is closed or fenced.
     pub async fn election_changed(&self, seen: Election) -> Result<Election, EngineError> {
-        self.log().shared().check_open().map_err(WaitError::from)?;
-        self.log().wait(|_| self.election() != seen).await?;
-        Ok(self.election())
+        Ok(self.log().election_changed(seen).await?)
+    }
+
+    /// Why this node has lost its last campaign, or why a leader refuses its fetches. `None` from the moment
+    /// at which it is elected or served. Each new reason is also a warning of `tracing`.
+    pub fn obstacle(&self) -> Option<QuorumError> {
+        self.inner.contact.lock().obstacle.clone()
+    }
+
+    pub(super) fn note_obstacle(&self, obstacle: QuorumError) {
+        let text = obstacle.to_string();
+        let before = self.inner.contact.lock().obstacle.replace(obstacle);
+        if before.is_none_or(|before| before.to_string() != text) {
+            tracing::warn!(target: target!(), "{text}");
+        }
     }
 
     /// Stores a newer epoch or a new leader that an answer names. Give it the answers to [announcements](super::Leadership::announcements);
@@ -330,7 +347,7 @@ impl Member {
 
     /// A broker removes damaged records at its start, so it can never be a voter.
     pub(super) fn may_vote(&self) -> bool {
-        self.log().shared().config.role == Role::Voter
+        self.log().options().role == Role::Voter
     }
 
     pub(super) fn own_entry<'a>(&self, voters: &'a [Voter]) -> Option<&'a Voter> {

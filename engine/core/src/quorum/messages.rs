@@ -36,8 +36,9 @@ pub struct VoteRequest {
     pub position: EpochEnd,
     /// The sender only asks whether it would get the vote.
     pub is_pre_vote: bool,
-    /// The sender has no records, and leads only with the votes of all voters. A [new voter](super::Member::is_new_voter) votes for no other
-    /// candidate, so **the first election needs this field**. Kafka's message lacks it; for a Kafka controller, it is false.
+    /// The sender leads only if all voters take part. A [new voter](super::Member::is_new_voter) denies each
+    /// other candidate, so **the first election needs this field**. Kafka's message lacks it; for a Kafka
+    /// controller, it is false.
     pub needs_all: bool,
 }
 
@@ -60,7 +61,8 @@ pub struct EndEpochRequest {
     pub cluster: Cluster,
     /// The sender.
     pub leader: Leader,
-    /// The other voters, the one with the longest log first. That one should campaign at once, and the others after a pause.
+    /// The other voters, the one with the longest log first; silent and new ones are last. The first
+    /// should campaign at once, and the others after a pause.
     pub successors: Vec<ReplicaKey>,
 }
 
@@ -128,7 +130,7 @@ pub struct Answer<R, T = ()> {
     pub request: R,
     /// The node that answers. Kafka's responses lack this field, so there it is the node at the other end of the connection.
     pub from: NodeId,
-    /// The epoch of the node that answers. For a pre-vote, that of the request if it is higher.
+    /// The epoch of the node that answers.
     pub epoch: Epoch,
     /// The leader of that epoch, if the node knows it.
     pub leader: Option<NodeId>,
@@ -165,10 +167,13 @@ pub enum Refusal {
     /// Any other error code of Kafka. Only [`from_code`](Refusal::from_code) makes it, so that no code has two forms.
     #[non_exhaustive]
     Code(i16),
+    /// `REPLICA_NOT_AVAILABLE`: the voter may have lost records, so it neither grants nor denies its vote.
+    /// Only a candidate that [needs all voters](VoteRequest::needs_all) gets this answer.
+    Abstains,
 }
 
 /// Each variant but [`Refusal::Code`].
-const NAMED: [Refusal; 11] = [
+const NAMED: [Refusal; 12] = [
     Refusal::Unconfirmed,
     Refusal::NotLeader,
     Refusal::InvalidRequest,
@@ -180,6 +185,7 @@ const NAMED: [Refusal; 11] = [
     Refusal::OtherCluster,
     Refusal::OtherVoter,
     Refusal::DuplicateVoter,
+    Refusal::Abstains,
 ];
 
 impl Refusal {
@@ -188,6 +194,7 @@ impl Refusal {
         match self {
             Refusal::Unconfirmed => 5,
             Refusal::NotLeader => 6,
+            Refusal::Abstains => 9,
             Refusal::InvalidRequest => 42,
             Refusal::OldEpoch => 74,
             Refusal::UnknownEpoch => 75,

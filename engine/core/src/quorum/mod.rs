@@ -12,14 +12,16 @@
 //!
 //! `docs/embedding.md` in the repository leads from a first program to a voter in a quorum of Kafka controllers.
 //!
-//! The caller's thread runs this module, and all futures are `Send`. It has no clock, thread, or socket of its own. Epoch, vote, voters,
+//! The caller's thread runs this module, and all futures are `Send`. It has no timer, thread, or socket of its own. Epoch, vote, voters,
 //! and offsets are those of the log.
 
-// A leadership locks its phase before a lock of the log.
+// It takes no lock of the log itself: `log/leader_steps.rs` and `log/member_steps.rs` have the steps for that.
+// A leadership may call the log while it has locked its phase or its checks.
 
 mod candidacy;
 mod controller_rules;
 mod draft;
+mod endpoints;
 mod error;
 mod fetches;
 mod follower;
@@ -28,6 +30,8 @@ mod lost_log;
 mod member;
 mod messages;
 mod new_voter;
+mod round;
+mod slow_disks;
 mod subscription;
 mod term;
 mod voter_changes;

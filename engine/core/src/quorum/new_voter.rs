@@ -1,54 +1,73 @@
-//! A voter that was just formatted, and may have had another disk before; or one whose `quorum-state` is older than its log.
+//! A voter that may have forgotten something: its votes, if `quorum-state` is missing or older than its log;
+//! also records that a leader has counted, if it was just formatted.
 //!
-//! It may have forgotten votes, and records that a leader has counted. Its vote could elect a node that lacks them. So a controller is *new* until it
-//! has the committed log of a leader, or has voted for a candidate without records.
+//! It is *new* until it has the committed log of a leader, leads, or has voted in the first election. Until
+//! then, it takes part only in elections by all voters; `round.rs` has that rule.
 //!
-//! Such a candidate needs all voters, also for its pre-votes. So it asks for votes only if no voter has records, and after its election no voter is new.
-//! An empty Kafka controller needs only a majority, and so gets no vote of a new voter.
+//! The leader that brings it up to date must not be one that it has deposed with a forgotten vote. So a new
+//! voter says in its fetches that it is one, and the leader first hears the others again
+//! (`Replicas::confirm_for_new`). Both rules assume that no message from before the loss arrives any more.
 //!
-//! The leader must not be one that the voter has deposed with a forgotten vote. So a new voter says in its fetches that it is one, and the leader first
-//! hears the others again (`Replicas::confirm_for_new`). Both rules assume that no message from before the loss arrives any more.
-//!
-//! In epoch 0, the empty directory shows that the voter is new. In a later epoch, the file of `lane/log_lane/new_voter.rs` does.
+//! In epoch 0, the empty directory shows that the voter is new. In a later epoch, the file of
+//! `lane/log_lane/new_voter.rs` does.
 
 use super::member::Member;
-use super::messages::VoteRequest;
-use crate::lane::shared::ops::{LogOp, NewVoterMark};
-use crate::sync::oneshot::oneshot;
+use super::messages::{Refusal, VoteRequest};
+use crate::contents::vote::{Forgotten, NewVoterMark};
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::vote::QuorumWriteError;
+use crate::values::position::EpochEnd;
 
 impl Member {
-    /// True from the format of a controller until it has voted in the first election of its cluster, or has fetched all that a leader has committed.
+    /// True from the format of a controller until it has voted in the first election of its cluster, has
+    /// fetched all that a leader has committed, or leads.
     ///
-    /// It may replace a lost disk. So it votes for no candidate that has records, not even for itself, unless it is one of two static voters. A voter
-    /// with records also becomes new if it starts with a missing or [outdated](crate::OpenReport::outdated_vote) `quorum-state`, unless it is the only
-    /// voter. An only static voter is never new.
+    /// It may replace a lost disk. So it counts only in an election in which all voters take part. A voter
+    /// with records also becomes new if it starts with a missing or
+    /// [outdated](crate::OpenReport::outdated_vote) `quorum-state`, unless it is the only voter. An only
+    /// static voter is never new.
     pub fn is_new_voter(&self) -> bool {
-        // In this order, because the mark is stored before the first epoch.
-        self.is_new_in_epoch_zero() || self.is_marked_new()
+        self.forgotten().is_some()
     }
 
-    /// False if this node cannot know whether the candidate has all committed records.
-    pub(super) fn may_vote_for(&self, request: &VoteRequest) -> bool {
-        (request.needs_all && request.position.end_offset == Offset::ZERO) || !self.must_catch_up()
+    /// The answer to a candidate, unless it is `Ok(true)`. Then the usual rules decide.
+    pub(super) fn may_vote_for(&self, request: &VoteRequest) -> Result<bool, Refusal> {
+        if !request.needs_all {
+            // The majority of two is all, also for a candidate that does not say so, such as Kafka's.
+            return Ok(!self.is_new_voter() || self.is_static_voter_among(2));
+        }
+        if self.abstains(request.position) { Err(Refusal::Abstains) } else { Ok(true) }
     }
 
-    pub(super) fn must_catch_up(&self) -> bool {
-        // In a static quorum of two, the other voter has each committed record, and is needed for each election.
-        self.is_new_voter() && !self.is_static_voter_among(2)
+    /// True if this node cannot know whether a candidate with this log has all committed records. An empty
+    /// candidate that all voters accept lacks none.
+    pub(super) fn abstains(&self, candidate: EpochEnd) -> bool {
+        self.forgotten() == Some(Forgotten::Records) && candidate.end_offset > Offset::ZERO
     }
 
     /// To be called at the start.
-    pub(super) async fn mark_if_vote_is_outdated(&self) -> Result<(), QuorumWriteError> {
-        let may_have_forgotten =
-            self.open_report().outdated_vote.is_some() && self.may_vote() && !self.is_only_voter();
-        if may_have_forgotten { self.mark(NewVoterMark::SetForOutdatedVote).await } else { Ok(()) }
+    pub(super) async fn mark_what_was_lost(&self) -> Result<(), QuorumWriteError> {
+        let (log, report) = (self.log(), self.open_report());
+        let is_among_others = self.may_vote() && !self.is_only_voter();
+
+        // Version 0.1.3 writes the mark for the votes also after a format.
+        let is_marked_and_empty = log.new_voter_mark().is_some() && report.end == Offset::ZERO;
+        let has_only_its_vote = is_among_others && report.vote_without_log.is_some() && log.was_created();
+
+        if is_marked_and_empty || has_only_its_vote {
+            log.mark_new_voter(NewVoterMark::Set(Forgotten::Records)).await?;
+        } else if is_among_others && report.outdated_vote.is_some() {
+            log.mark_new_voter(NewVoterMark::Set(Forgotten::Votes)).await?;
+        }
+        Ok(())
     }
 
     /// To be called before the node stores an epoch, unless it votes for a candidate without records.
     pub(super) async fn mark_before_first_epoch(&self) -> Result<(), QuorumWriteError> {
-        if self.is_new_in_epoch_zero() { self.mark(NewVoterMark::SetInEpochZero).await } else { Ok(()) }
+        if self.is_new_in_epoch_zero() {
+            self.log().mark_new_voter(NewVoterMark::SetInEpochZero).await?;
+        }
+        Ok(())
     }
 
     /// To be called when the log is a prefix of that of the current leader, which has told this high watermark.
@@ -58,7 +77,15 @@ impl Member {
         durable_end: Offset,
     ) -> Result<(), QuorumWriteError> {
         let has_caught_up = Offset::ZERO < high_watermark && high_watermark <= durable_end;
-        if has_caught_up && self.is_marked_new() { self.mark(NewVoterMark::Remove).await } else { Ok(()) }
+        if has_caught_up && self.log().new_voter_mark().is_some() {
+            self.log().mark_new_voter(NewVoterMark::Remove).await?;
+        }
+        Ok(())
+    }
+
+    fn forgotten(&self) -> Option<Forgotten> {
+        // In this order, because the mark is stored before the first epoch.
+        if self.is_new_in_epoch_zero() { Some(Forgotten::Records) } else { self.log().new_voter_mark() }
     }
 
     fn is_new_in_epoch_zero(&self) -> bool {
@@ -68,15 +95,5 @@ impl Member {
 
     fn is_static_voter_among(&self, count: usize) -> bool {
         self.cluster().static_voters.is_some_and(|voters| voters.len() == count)
-    }
-
-    pub(super) fn is_marked_new(&self) -> bool {
-        self.log().shared().log_queue.with(|order, _| order.is_marked_new)
-    }
-
-    async fn mark(&self, mark: NewVoterMark) -> Result<(), QuorumWriteError> {
-        let (answer, stored) = oneshot();
-        self.log().shared().log_queue.push(LogOp::MarkNewVoter { mark, answer })?;
-        stored.into_answer().await.unwrap_or(Err(QuorumWriteError::Closed))
     }
 }

@@ -3,9 +3,11 @@
 //! The log gives a leadership back if the vote that has ended it could not be stored. A term that a caller has seen end stays ended.
 
 use super::error::QuorumError;
-use crate::contents::log::{Contents, Ends};
+use crate::contents::log::Ends;
+use crate::contents::replicas::Replicas;
 use crate::error::EngineError;
 use crate::log::handle::MetadataLog;
+use crate::values::election::ReplicaKey;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::append::AppendError;
 
@@ -19,26 +21,12 @@ impl Term {
     /// Fails unless the log still leads this epoch. A leadership that is found ended is never given back.
     pub(super) fn check(&self) -> Result<(), EngineError> {
         self.log.check_writable()?;
-        let led = self.log.shared().log_queue.with(|order, _| order.leading.map(|leading| leading.epoch));
-        if led == Some(self.epoch) { Ok(()) } else { Err(self.end()) }
+        if self.log.leads(self.epoch) { Ok(()) } else { Err(self.end()) }
     }
 
     /// Ends this term, but no later one. Returns the error for its calls.
     pub(super) fn end(&self) -> EngineError {
-        let shared = self.log.shared();
-        let (was_counting, cause) = shared.log_queue.with(|order, _| {
-            let was_counting = shared.contents.change_quietly(|contents| contents.stop_counting(self.epoch));
-            if order.last_epoch == self.epoch {
-                order.end_leadership();
-            }
-            (was_counting, order.failure.as_ref().and_then(|failure| failure.error_in(self.epoch)))
-        });
-
-        // Each task that is woken comes here, too, and must not wake the others again.
-        if was_counting {
-            shared.contents.wake_all();
-        }
-        QuorumError::Ended { epoch: self.epoch, cause }.into()
+        QuorumError::Ended { epoch: self.epoch, cause: self.log.stop_leading(self.epoch) }.into()
     }
 
     /// Ends the term after a step has failed. If it had ended before, that is the better explanation.
@@ -48,9 +36,12 @@ impl Term {
         earlier.unwrap_or_else(|| error.into())
     }
 
-    /// The end of the log with all appends that are queued.
-    pub(super) fn queued_end(&self) -> Offset {
-        self.log.shared().log_queue.with(|order, _| order.next)
+    pub(super) fn with_replicas<T>(
+        &self,
+        step: impl FnOnce(&mut Replicas, &[ReplicaKey]) -> T,
+    ) -> Result<T, EngineError> {
+        self.check()?;
+        self.log.with_replicas(self.epoch, step).ok_or_else(|| self.end())
     }
 
     /// Waits for a condition on the log, and succeeds only if the term has lasted until then.
@@ -68,12 +59,7 @@ impl Term {
             (false, Ok(())) => None,
             (_, checked) => Some(checked),
         };
-        self.log
-            .shared()
-            .contents
-            .wait_from(from, decide)
-            .await
-            .unwrap_or_else(|| Err(AppendError::Closed.into()))
+        self.log.wait_from(from, decide).await.unwrap_or_else(|| Err(AppendError::Closed.into()))
     }
 
     /// Waits until the records that this term has appended below `end` are committed.
@@ -81,10 +67,6 @@ impl Term {
         let waited = self.wait_from(end, |ends| ends.high_watermark >= end).await;
 
         // The caller may ask after the end of the term. Only this leader has written records with its epoch.
-        let is_own_commit = |contents: &Contents| {
-            contents.ends().high_watermark >= end && contents.epoch_before(end) == Some(self.epoch)
-        };
-        waited
-            .or_else(|error| if self.log.shared().contents.with(is_own_commit) { Ok(()) } else { Err(error) })
+        waited.or_else(|error| if self.log.has_committed(self.epoch, end) { Ok(()) } else { Err(error) })
     }
 }

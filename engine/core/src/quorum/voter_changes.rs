@@ -1,4 +1,4 @@
-//! Adds and removes voters of a dynamic quorum.
+//! Adds, updates, and removes voters of a dynamic quorum.
 //!
 //! A change adds or removes one voter, so that each majority of the old set has a voter in common with each majority of the new one. That
 //! holds only between two sets that follow each other. So a change is refused until the commit of the one before, and until a commit in this epoch,
@@ -23,8 +23,8 @@ impl Leadership {
     /// were committed at the call. The second [`check_quorum`](Leadership::check_quorum) ends that wait.
     ///
     /// # Errors
-    /// `Retry` until the last change is committed, and if the node has not caught up. The quorum is static, the id is that of a voter, or an
-    /// endpoint is missing. These refusals change nothing.
+    /// `Retry` until the last change is committed, and if the node has not caught up. The quorum is static, the id is that of a voter, or no
+    /// endpoint is for the first controller listener of the leader. These refusals change nothing.
     ///
     /// # Cancel safety
     /// Dropping the future changes nothing.
@@ -54,6 +54,24 @@ impl Leadership {
         })
     }
 
+    /// Replaces the addresses of a voter, as Kafka's UpdateRaftVoter does. It takes the
+    /// [`key`](super::Member::key) and the [`endpoints`](super::Member::endpoints) of that node. A leader
+    /// corrects its own addresses at its election.
+    ///
+    /// # Errors
+    /// `Retry` until the last change is committed. The quorum is static, the key is not that of a voter, or no
+    /// endpoint is for the first controller listener of the leader. These refusals change nothing.
+    pub fn update_voter(&self, key: ReplicaKey, endpoints: Vec<Endpoint>) -> Result<Commit, EngineError> {
+        self.change_voters(|voters| {
+            let voter = voters.iter_mut().find(|voter| ReplicaKey::from(&**voter).names(key));
+            let voter = voter.ok_or(QuorumError::UnknownVoter { node: key.id })?;
+
+            self.member().check_endpoints(key.id, &endpoints)?;
+            voter.endpoints = endpoints;
+            Ok(())
+        })
+    }
+
     /// Removes a voter. It does not count any more, not even for this change. It can still follow.
     ///
     /// The call first waits for new fetches of a majority of the remaining voters. If they are silent, the second
@@ -71,7 +89,7 @@ impl Leadership {
 
         self.change_voters(|voters| {
             let left = self.remove(voters, node)?;
-            if !self.with_replicas(|replicas, _| replicas.can_elect_now(&left))? {
+            if !self.term().with_replicas(|replicas, _| replicas.can_elect_now(&left))? {
                 return Err(QuorumError::TooFewLeft { node }.into());
             }
             Ok(())
@@ -93,12 +111,13 @@ impl Leadership {
 
     /// Waits until a majority of these voters has fetched again, or cannot be expected to.
     async fn wait_for_majority(&self, voters: &[ReplicaKey]) -> Result<(), EngineError> {
-        self.with_replicas(|replicas, _| {
+        self.term().with_replicas(|replicas, _| {
             voters.iter().for_each(|voter| replicas.await_fetch(*voter, Offset::ZERO))
         })?;
 
         let is_decided = || {
-            self.with_replicas(|replicas, _| replicas.can_elect_now(voters) || !replicas.can_elect(voters))
+            self.term()
+                .with_replicas(|replicas, _| replicas.can_elect_now(voters) || !replicas.can_elect(voters))
         };
         self.term().wait(|_| is_decided().unwrap_or(true)).await
     }
@@ -111,24 +130,18 @@ impl Leadership {
         if new.directory_id == Uuid::ZERO {
             return Err(QuorumError::NoDirectory { node }.into());
         }
-
-        let own = self.member().own_entry(voters).into_iter().flat_map(|own| &own.endpoints);
-        let listeners: Vec<String> = own.map(|endpoint| endpoint.name.clone()).collect();
-        if !are_for_listeners(&new.endpoints, &listeners) {
-            return Err(QuorumError::WrongEndpoints { node, listeners }.into());
-        }
-        Ok(())
+        Ok(self.member().check_endpoints(node, &new.endpoints)?)
     }
 
     async fn wait_for_fetch(&self, key: ReplicaKey) -> Result<(), EngineError> {
         let end = self.term().log.high_watermark();
-        self.with_replicas(|replicas, _| replicas.await_fetch(key, end))?;
+        self.term().with_replicas(|replicas, _| replicas.await_fetch(key, end))?;
 
-        let is_awaited = || self.with_replicas(|replicas, _| replicas.is_awaited(key));
+        let is_awaited = || self.term().with_replicas(|replicas, _| replicas.is_awaited(key));
         self.term().wait(|_| !is_awaited().unwrap_or(false)).await?;
 
         // A check may have ended the wait.
-        if !self.with_replicas(|replicas, _| replicas.has_caught_up(key, end))? {
+        if !self.term().with_replicas(|replicas, _| replicas.has_caught_up(key, end))? {
             return Err(QuorumError::NotFetching { node: key.id }.into());
         }
         Ok(())
@@ -165,14 +178,4 @@ impl Leadership {
             Ok(Commit { term: term.clone(), end })
         })
     }
-}
-
-/// A Kafka node stops if a voter has no endpoint for its listener.
-fn are_for_listeners(endpoints: &[Endpoint], listeners: &[String]) -> bool {
-    let is_reachable = |endpoint: &Endpoint| !endpoint.host.is_empty() && endpoint.port != 0;
-    let has_endpoint = |name: &String| endpoints.iter().any(|endpoint| endpoint.name == *name);
-
-    endpoints.len() == listeners.len()
-        && endpoints.iter().all(is_reachable)
-        && listeners.iter().all(has_endpoint)
 }

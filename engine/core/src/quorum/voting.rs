@@ -8,7 +8,7 @@ use crate::values::ids::{Epoch, Leader, Offset};
 use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
 
 impl Member {
-    /// Decides on a vote or a pre-vote. A vote and its epoch are durable on return. A pre-vote of a voter stores nothing.
+    /// Decides on a vote or a pre-vote. A vote and its epoch are durable on return. A pre-vote stores only a newer epoch.
     ///
     /// A voter grants no pre-vote while it leads, or while its [`Follower`](super::Follower) hears from the leader. So a node that has lost
     /// its connection cannot disturb the others. A [new voter](Member::is_new_voter) votes only for a candidate that [needs all voters](VoteRequest::needs_all).
@@ -22,16 +22,12 @@ impl Member {
             return Ok(self.answer(request, election, Err(refusal)));
         }
         if request.is_pre_vote {
-            // A leader hears of a voter's higher epoch when it announces itself. Nobody asks a voter that was removed meanwhile, and no leader
-            // of a lower epoch serves it. So its epoch is adopted, as Kafka does for each pre-vote.
-            let is_voter = request.candidate.entry_in(&self.voters()).is_some();
-            if !is_voter && request.epoch > election.epoch {
-                self.enter(request.epoch, None).await?;
-            }
+            // No leader of a lower epoch serves the sender, and perhaps none can reach it.
+            self.enter(request.epoch, None).await?;
             return Ok(self.answer_pre_vote(request, self.election()));
         }
 
-        let may_grant = self.check_receiver(request.voter).map(|()| self.may_vote_for(&request));
+        let may_grant = self.check_receiver(request.voter).and_then(|()| self.may_vote_for(&request));
         if may_grant != Ok(true) {
             self.enter(request.epoch, None).await?;
             return Ok(self.answer(request, self.election(), may_grant));
@@ -101,14 +97,12 @@ impl Member {
         // A node that does not know yet that it is a voter has no timer that would end its contact.
         let hears_leader = self.is_voter() && self.inner.contact.lock().has_leader_in(election.epoch);
         let has_leader = hears_leader || election.leader == Some(self.id());
-        let is_granted =
-            !has_leader && self.may_vote_for(&request) && !request.position.is_behind(self.log().position());
-        let result = self.check_receiver(request.voter).map(|()| is_granted);
 
-        // The sender would ignore an answer whose epoch is below the sender's epoch.
-        let epoch = request.epoch.max(election.epoch);
-        let leader = election.leader.filter(|_| epoch == election.epoch);
-        self.answer(request, Election { epoch, leader, ..election }, result)
+        let result = self.check_receiver(request.voter).and_then(|()| {
+            let is_ready = !has_leader && self.slow_write().is_none();
+            Ok(is_ready && self.may_vote_for(&request)? && !request.position.is_behind(self.log().position()))
+        });
+        self.answer(request, election, result)
     }
 
     fn check_receiver(&self, voter: ReplicaKey) -> Result<(), Refusal> {

@@ -2,7 +2,7 @@
 
 use crate::contents::catalog::Catalog;
 use crate::contents::state::{STATE_BYTES_MAX, STATE_FILE, State};
-use crate::contents::vote::{NEW_VOTER_FILE, OwnId};
+use crate::contents::vote::{Forgotten, NEW_VOTER_FILE, OwnId};
 use crate::recover::choose_snapshot::{LogExtent, SnapshotPlan, Truncation, choose};
 use crate::recover::kafka_signs;
 use crate::recover::kafka_signs::KafkaSign;
@@ -85,8 +85,9 @@ pub(crate) struct FoundDir {
 }
 
 impl FoundDir {
-    pub(crate) fn has_new_voter_mark(&self) -> bool {
-        self.entries.iter().any(|entry| entry.name == NEW_VOTER_FILE)
+    pub(crate) fn new_voter_mark(&self) -> Option<Forgotten> {
+        let file = self.entries.iter().find(|entry| entry.name == NEW_VOTER_FILE)?;
+        Some(Forgotten::of_file(file.len))
     }
 
     /// A directory without files.

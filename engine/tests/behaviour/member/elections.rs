@@ -135,9 +135,11 @@ on_every_backend! {
                 }
             }
 
+            assert_eq!(two.election(), before);
+
             let answer = two.answer_vote(request(&three, &two, 9, true)).await.unwrap();
             assert_eq!((answer.epoch, answer.leader, answer.result), (Epoch(9), None, Ok(true)));
-            assert_eq!(two.election(), before);
+            assert_eq!((two.election().epoch, two.election().vote), (Epoch(9), None));
         });
     }
 

@@ -76,7 +76,7 @@ fn pause_leaders(seed: u64) -> usize {
             (0, None) if !nodes.iter().any(Member::is_new_voter) => nodes[at] = format(at),
             (0, Some(leadership)) => _ = leadership.check_quorum(),
             (1, Some(_)) => leaderships[at] = None,
-            (_, None) => {
+            (_, None) if leaderships[other].is_none() => {
                 let Ok(Some(next)) = place.run(try_campaign(&nodes[at], &[&nodes[other]])) else { continue };
                 place.run(while_fetching(&nodes[at], &[&nodes[other]], next.activate())).unwrap();
                 (newest, leaderships[at]) = (next.epoch(), Some(next));

@@ -73,6 +73,7 @@ impl LogLane {
     pub(crate) async fn commit_group(&mut self) {
         let mut group = self.next_group();
         let now = self.shared.rt.monotonic();
+        self.shared.metrics.writes.begin(now);
         if !self.is_prepared(group) || !self.seems_unchanged(group.position, now).await {
             // This future is on the heap, so that its code and data are not between those of a normal append. The last sync has
             // removed them from the cache of the CPU, and each line that must be loaded again costs time.
@@ -87,6 +88,7 @@ impl LogLane {
                 let now = self.shared.rt.monotonic();
                 let spent = now.saturating_sub(begun);
                 self.shared.metrics.sync_latency.record(spent);
+                self.shared.metrics.writes.durable(begun, now);
                 self.shared.fastest_commit.add(u64::try_from(spent.as_nanos()).unwrap_or(u64::MAX));
                 self.patience.synced(spent);
 

@@ -22,6 +22,7 @@ impl LogLane {
         let (mut lane, mut pause) = (Box::new(self), None);
         // Nothing is queued after the operation that closes the log.
         while !lane.serve().await {
+            shared.metrics.writes.rest();
             move_to_task().await;
             let end = lane.begin_pause(&mut pause);
             let Some((awake, woken)) = shared.log_queue.sleep(lane, end).await else { return };
@@ -55,6 +56,7 @@ impl LogLane {
                     self.write_due_files().await;
                 }
                 Some(_) => {
+                    self.shared.metrics.writes.begin(self.shared.rt.monotonic());
                     move_to_helper().await;
                     if self.serve_front().await {
                         return true;
@@ -79,6 +81,7 @@ impl LogLane {
         self.gather().await;
         self.take_queued();
         self.commit_group().await;
+        self.shared.metrics.writes.rest();
         let Some(answer) = self.borrowers_answer.take() else {
             unreachable!("the first append belongs to a group, and each one in a group gets its outcome")
         };
@@ -164,6 +167,7 @@ impl LogLane {
 /// waits for ever.
 impl Drop for LogLane {
     fn drop(&mut self) {
+        self.shared.metrics.writes.rest();
         self.shared.close_queues();
         let left = self.shared.log_queue.with(|_, waiting| std::mem::take(waiting));
         drop(left);

@@ -48,6 +48,8 @@ impl LogLane {
         if !self.shared.contents.with(|contents| self.has_due_files(contents, now)) {
             return;
         }
+
+        self.shared.metrics.writes.begin(now);
         if self.write_index_entries().await.is_ok() && self.state_file.is_old(now) {
             move_to_helper().await;
             self.renew_state().await;
@@ -154,12 +156,17 @@ impl LogLane {
 
     /// Replaces a small file in the partition directory. A failed sync fences the log.
     pub(crate) async fn replace(&mut self, name: &str, text: &str) -> Result<(), IoError> {
+        let begun = self.shared.rt.monotonic();
+        self.shared.metrics.writes.begin(begun);
         self.fence_if_other_dir().await?;
 
         let path = self.shared.part_dir.join(name);
         let replaced = atomic::replace(&*self.disk, &path, text.as_bytes(), FILE_MODE).await;
         match &replaced {
-            Ok(()) => Metrics::add(&self.shared.metrics.files_replaced, 1),
+            Ok(()) => {
+                Metrics::add(&self.shared.metrics.files_replaced, 1);
+                self.shared.metrics.writes.durable(begun, self.shared.rt.monotonic());
+            }
             Err(cause) if fences(cause) => drop(self.shared.fence(cause.clone())),
             Err(cause) => {
                 tracing::warn!(target: target!(), %cause, path = %cause.path.display(), "a small file was not replaced")

@@ -131,7 +131,7 @@ fn shared(
         cleaning: Cleaning::new(),
         fastest_commit: FastestCommit::new(),
         contents,
-        metrics: Arc::new(Metrics::new(dir.backend().clone())),
+        metrics: Arc::new(Metrics::new(dir.backend().clone(), Arc::clone(dir.rt()))),
         fence,
         conflict: OnceLock::new(),
         running: Arc::default(),
@@ -149,7 +149,8 @@ fn lane(
 ) -> LogLane {
     shared.log_queue.with(|order, _| {
         order.set_recorded(found.quorum.as_ref());
-        order.is_marked_new = found.has_new_voter_mark();
+        order.new_voter_mark = found.new_voter_mark();
+        order.was_created = found.segments.is_empty();
     });
     LogLane {
         disk: Arc::clone(disk),

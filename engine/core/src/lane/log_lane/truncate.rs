@@ -63,6 +63,7 @@ impl LogLane {
     ) -> Result<Offset, TruncateError> {
         let truncated = self.truncate(to, asked).await;
         self.continue_at_end(|order| order.holds -= 1);
+        self.shared.contents.wake_all();
         truncated
     }
 

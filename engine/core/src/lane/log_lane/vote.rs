@@ -2,9 +2,9 @@
 //! Until that is durable, the old state is valid.
 
 use crate::contents::control::ControlHistory;
-use crate::contents::vote::VoteChange;
+use crate::contents::vote::{NewVoterMark, VoteChange};
 use crate::lane::log_lane::commit::newest_epoch;
-use crate::lane::shared::ops::{NewVoterMark, VoteOp};
+use crate::lane::shared::ops::VoteOp;
 use crate::lane::shared::state::LogLane;
 use crate::values::ids::{Epoch, NodeId};
 use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
@@ -41,7 +41,7 @@ impl LogLane {
             self.vote.decide(op.epoch, &op.change, contents.position(), version_data(contents.control()))
         });
 
-        if outcome == VoteOutcome::Granted && self.ends_new_voter(&op.change) {
+        if outcome == VoteOutcome::Granted && op.change.ends_new_voter() {
             self.mark_new_voter(NewVoterMark::Remove).await?;
         }
 

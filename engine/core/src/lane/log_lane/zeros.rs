@@ -69,6 +69,7 @@ impl LogLane {
         };
         let mut end = missing.from;
         while self.is_queue_empty() {
+            self.shared.metrics.writes.begin(self.shared.rt.monotonic());
             if end == missing.end {
                 return self.active.file.sync_data().await;
             }

@@ -2,7 +2,7 @@
 
 use crate::contents::checked::Summaries;
 use crate::contents::removal::Removed;
-use crate::contents::vote::VoteChange;
+use crate::contents::vote::{NewVoterMark, VoteChange};
 use crate::files::snapshot::publish::Prepared;
 use crate::lane::shared::failure::Outcome;
 use crate::lane::shared::order::{Hold, Leading};
@@ -188,14 +188,4 @@ pub(crate) struct VerifiedSnapshot {
     pub(crate) head: SnapshotHead,
     /// Its file, if it has no name yet, and the epoch of the leader that sent it.
     pub(crate) received: Option<(Prepared, Epoch)>,
-}
-
-/// What happens to the file that marks a new voter.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[cfg_attr(not(feature = "loader"), allow(dead_code, reason = "only a `Member` sets it"))]
-pub(crate) enum NewVoterMark {
-    /// Does nothing if a vote in the first election has overtaken this operation.
-    SetInEpochZero,
-    SetForOutdatedVote,
-    Remove,
 }

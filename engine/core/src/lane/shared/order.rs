@@ -1,6 +1,7 @@
 //! The log as it will be after all that is queued: next offset, epoch, and leadership. The lock of the queue guards it.
 
 use crate::contents::log::Contents;
+use crate::contents::vote::Forgotten;
 use crate::lane::shared::failure::{Failure, KnownFailures};
 use crate::lane::shared::small_batches::SmallBatches;
 use crate::values::election::Election;
@@ -27,8 +28,10 @@ pub(crate) struct Order {
     pub(crate) recorded: Option<Election>,
     /// The epochs of the writes of `quorum-state` that are queued or run, in the order of the calls.
     pub(crate) recording: VecDeque<Epoch>,
-    /// The directory has the [file of a new voter](crate::contents::vote::NEW_VOTER_FILE).
-    pub(crate) is_marked_new: bool,
+    /// The content of the [file of a new voter](crate::contents::vote::NEW_VOTER_FILE).
+    pub(crate) new_voter_mark: Option<Forgotten>,
+    /// The open has found no segment.
+    pub(crate) was_created: bool,
     /// Number of operations that keep appends out: truncations that are queued or run, and snapshots that are about to replace
     /// the log.
     pub(crate) holds: usize,
@@ -50,7 +53,8 @@ impl Order {
             leading: None,
             recorded: None,
             recording: VecDeque::new(),
-            is_marked_new: false,
+            new_voter_mark: None,
+            was_created: false,
             holds: 0,
             turn: 0,
             small_batches: SmallBatches::default(),

@@ -32,6 +32,7 @@ impl Hold {
 impl ReleaseHold for Shared {
     fn release_hold(&self) {
         self.log_queue.with(|order, _| order.holds -= 1);
+        self.contents.wake_all();
     }
 }
 

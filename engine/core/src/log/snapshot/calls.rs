@@ -45,6 +45,39 @@ impl MetadataLog {
     /// # Cancel safety
     /// If the future is dropped, no file is left.
     pub async fn create_snapshot(&self, id: SnapshotId) -> Result<SnapshotWriter, SnapshotWriteError> {
+        self.create_planned(id, self.plan_snapshot(id)).await
+    }
+
+    /// True if the log has lost each snapshot of the records before its start.
+    #[cfg(feature = "loader")]
+    pub(crate) fn lacks_snapshot(&self) -> bool {
+        let extent = self.shared().contents.with(|contents| contents.extent());
+        extent.latest_snapshot.map_or(Offset::ZERO, |id| id.end_offset) < extent.start
+    }
+
+    /// For the loader's image, if the log [lacks a snapshot](MetadataLog::lacks_snapshot). The next commit may
+    /// need a follower that waits for this one. So it may also end directly before a transaction, or at the
+    /// log start. There, the log has no batch with the time for the header.
+    #[cfg(feature = "loader")]
+    pub(crate) async fn create_lacking_snapshot(
+        &self,
+        id: SnapshotId,
+        time_at_start_ms: i64,
+    ) -> Result<SnapshotWriter, SnapshotWriteError> {
+        let plan = async {
+            self.wait_durable(id.end_offset).await?;
+            let is_at_start = id.end_offset == self.start_offset();
+            let timestamp = if is_at_start { time_at_start_ms } else { self.check_end(id).await? };
+            Ok((self.head_of(id, timestamp)?, None))
+        };
+        self.create_planned(id, plan).await
+    }
+
+    async fn create_planned(
+        &self,
+        id: SnapshotId,
+        plan: impl Future<Output = Result<(Head, Option<Content>), SnapshotWriteError>>,
+    ) -> Result<SnapshotWriter, SnapshotWriteError> {
         let shared = self.shared();
         shared.check_open()?;
         if let Some(cause) = self.conflict() {
@@ -52,7 +85,7 @@ impl MetadataLog {
         }
         check_is_newer(&shared.snapshots, id)?;
 
-        let planned = self.plan_snapshot(id).await;
+        let planned = plan.await;
         // A snapshot from the leader may have replaced the records meanwhile. Then their absence is no fault.
         check_is_newer(&shared.snapshots, id)?;
         let (head, content) = planned?;

@@ -1,0 +1,77 @@
+//! The steps that a `Member` needs of its log in any role: its next fetch, and the mark of a new voter.
+
+use crate::contents::vote::{Forgotten, NewVoterMark};
+use crate::lane::shared::ops::LogOp;
+use crate::log::handle::MetadataLog;
+use crate::sync::oneshot::oneshot;
+use crate::values::config::LogConfig;
+use crate::values::election::Election;
+use crate::values::ids::Offset;
+use crate::values::outcome::close::WaitError;
+use crate::values::outcome::vote::QuorumWriteError;
+use crate::values::position::EpochEnd;
+
+/// What a fetch tells the leader.
+pub(crate) struct FetchState {
+    pub(crate) election: Election,
+    pub(crate) durable: EpochEnd,
+    /// `None` until a leader has told one.
+    pub(crate) high_watermark: Option<Offset>,
+    pub(crate) is_marked_new: bool,
+}
+
+impl MetadataLog {
+    pub(crate) fn options(&self) -> &LogConfig {
+        &self.shared().config
+    }
+
+    pub(crate) async fn election_changed(&self, seen: Election) -> Result<Election, WaitError> {
+        self.shared().check_open()?;
+        self.wait(|_| self.election() != seen).await?;
+        Ok(self.election())
+    }
+
+    /// In one step: the leader of one epoch must not be told of the log that this node had in another.
+    pub(crate) fn fetch_state(&self) -> FetchState {
+        let shared = self.shared();
+        shared.log_queue.with(|order, _| {
+            shared.contents.with(|contents| FetchState {
+                election: order.election(shared.config.node_id, contents),
+                durable: contents.durable_position(),
+                high_watermark: contents.first_high_watermark.map(|_| contents.ends().high_watermark),
+                is_marked_new: order.new_voter_mark.is_some(),
+            })
+        })
+    }
+
+    /// True if the next append would begin at `end`, and no truncation or snapshot is about to change that.
+    pub(crate) fn continues_at(&self, end: Offset) -> bool {
+        self.shared().log_queue.with(|order, _| order.holds == 0 && order.next == end)
+    }
+
+    /// Waits until no truncation or received snapshot is being stored.
+    pub(crate) async fn replacements_stored(&self) -> Result<(), WaitError> {
+        self.wait(|_| self.shared().log_queue.with(|order, _| order.holds == 0)).await
+    }
+
+    /// True if the open has found no segment, not even the empty one of a node without records.
+    pub(crate) fn was_created(&self) -> bool {
+        self.shared().log_queue.with(|order, _| order.was_created)
+    }
+
+    pub(crate) fn new_voter_mark(&self) -> Option<Forgotten> {
+        self.shared().log_queue.with(|order, _| order.new_voter_mark)
+    }
+
+    /// The change is durable on return.
+    pub(crate) async fn mark_new_voter(&self, mark: NewVoterMark) -> Result<(), QuorumWriteError> {
+        let (answer, stored) = oneshot();
+        self.shared().log_queue.push(LogOp::MarkNewVoter { mark, answer })?;
+        stored.into_answer().await.unwrap_or(Err(QuorumWriteError::Closed))
+    }
+
+    /// Queues a small durable write, whose age shows a disk that hangs. A closed log ignores this.
+    pub(crate) fn probe_disk(&self) {
+        let _ = self.shared().log_queue.push(LogOp::RenewState);
+    }
+}

@@ -1,0 +1,59 @@
+//! The addresses of a voter: those that a node has, and those that a leader accepts.
+
+use super::error::QuorumError;
+use super::member::Member;
+use crate::node::Listener;
+use crate::values::ids::{Endpoint, NodeId, Voter};
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+impl Member {
+    /// The addresses of this controller, for [`add_voter`](super::Leadership::add_voter). A listener without a host is left out.
+    pub fn endpoints(&self) -> Vec<Endpoint> {
+        let endpoint = |Listener { name, host, port }| {
+            Some(Endpoint { name, host: host?, port: port.try_into().ok()?, ..Endpoint::default() })
+        };
+        self.config().controller_listeners().iter().cloned().filter_map(endpoint).collect()
+    }
+
+    /// The entry of this voter with its configured addresses, which a new leader stores, as in Kafka. A
+    /// listener that only binds to all interfaces, or to any port, keeps its stored address.
+    pub(super) fn configured_entry(&self) -> Option<Voter> {
+        let stored = self.own_entry(&self.voters())?.clone();
+        let mut configured = self.endpoints();
+        configured.retain(|endpoint| is_complete(endpoint) && !is_wildcard(endpoint));
+
+        let names = self.config().controller_listener_names().iter();
+        let known = || configured.iter().chain(&stored.endpoints);
+        let endpoints: Vec<Endpoint> = names
+            .filter_map(|name| known().find(|endpoint| endpoint.name.eq_ignore_ascii_case(name)).cloned())
+            .collect();
+
+        // Kafka stores them in any order.
+        let is_same = endpoints.len() == stored.endpoints.len()
+            && endpoints.iter().all(|endpoint| stored.endpoints.contains(endpoint));
+        Some(if is_same || endpoints.is_empty() { stored } else { Voter { endpoints, ..stored } })
+    }
+
+    /// A Kafka node stops if a voter has no endpoint for its listener. As in Kafka, the leader asks for its own.
+    pub(super) fn check_endpoints(&self, node: NodeId, endpoints: &[Endpoint]) -> Result<(), QuorumError> {
+        let voters = self.voters();
+        let own = self.own_entry(&voters).and_then(|own| self.config().controller_endpoint(&own.endpoints));
+        let listener = own.map(|own| &own.name);
+
+        let names: BTreeSet<&String> = endpoints.iter().map(|endpoint| &endpoint.name).collect();
+        let has_listener = listener.is_none_or(|listener| names.contains(listener));
+        if has_listener && names.len() == endpoints.len() && endpoints.iter().all(is_complete) {
+            return Ok(());
+        }
+        Err(QuorumError::WrongEndpoints { node, listeners: listener.into_iter().cloned().collect() })
+    }
+}
+
+fn is_complete(endpoint: &Endpoint) -> bool {
+    !endpoint.host.is_empty() && endpoint.port != 0
+}
+
+fn is_wildcard(endpoint: &Endpoint) -> bool {
+    endpoint.host.parse().is_ok_and(|address: IpAddr| address.is_unspecified())
+}
