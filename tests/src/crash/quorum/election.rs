@@ -62,6 +62,10 @@ pub(super) async fn campaign(node: &Rc<Node>) -> Option<()> {
 }
 
 async fn ask_for_vote(node: &Node, request: VoteRequest) -> Result<AnswerTo<VoteRequest>, ()> {
+    if node.world.only_pre_votes_of.get().is_some_and(|only| only != node.id || !request.is_pre_vote) {
+        return Err(());
+    }
+
     let answer = node.ask(request.voter.id, request.clone()).await;
     let answer = answer.or_else(|| node.stray::<VoteRequest>()).ok_or(())?;
 

@@ -57,7 +57,7 @@ impl Cluster {
     }
 
     /// A node that campaigns grants pre-votes. So this can begin an election while the leader still works.
-    fn end_all_timers(&self) {
+    pub(super) fn end_all_timers(&self) {
         for node in self.world.nodes.borrow().values().filter(|node| node.runs()) {
             node.spawn(Task::Vote, election::campaign);
         }
@@ -68,7 +68,7 @@ impl Cluster {
         self.restart(id, "power cut", SimDisk::crash);
     }
 
-    fn fill_disk(&mut self, node: &Node) {
+    pub(super) fn fill_disk(&mut self, node: &Node) {
         node.event("full disk", "");
         node.memory.had_full_disk.set(true);
         self.world.ledger.borrow_mut().allow_early_start(node.id);
@@ -78,7 +78,7 @@ impl Cluster {
     }
 
     /// Separates one node from the others, or two of five.
-    fn split_network(&mut self) {
+    pub(super) fn split_network(&mut self) {
         let setup = self.world.setup;
         let first = NodeId(self.rng.i32(0..setup.nodes));
         let mut group = BTreeSet::from([first]);

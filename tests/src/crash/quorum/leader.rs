@@ -3,10 +3,11 @@
 use super::node::{Node, Task};
 use super::records::{self, Value, Voters};
 use super::setup::{self, BATCH_RECORDS_MAX};
+use super::world::Acknowledged;
 use futures_util::future::{join, select};
 use kraftlog::ErrorKind::{LeadershipEnded, Refused, Retry};
 use kraftlog::quorum::{BeginEpochRequest, Commit, EndEpochRequest, Leadership, QuorumError};
-use kraftlog::{Epoch, Offset};
+use kraftlog::{Epoch, Leader, Offset};
 use std::future::pending;
 use std::pin::pin;
 use std::rc::Rc;
@@ -60,10 +61,11 @@ async fn run_timers(node: &Rc<Node>, leadership: &Leadership) {
 
 fn check_quorum(node: &Node, leadership: &Leadership) -> bool {
     let checked = leadership.check_quorum();
-    if let Err(error) = &checked
-        && matches!(error.downcast_ref(), Some(QuorumError::NoMajority { .. }))
-    {
-        node.event("quorum check failed", "");
+    match checked.as_ref().err().and_then(|error| error.downcast_ref()) {
+        Some(QuorumError::NoMajority { .. }) => node.event("quorum check failed", ""),
+        Some(QuorumError::LeaderCannotStore { .. }) => node.event("leader cannot store", ""),
+        Some(QuorumError::MajorityCannotStore { .. }) => node.event("majority cannot store", ""),
+        _ => {}
     }
     node.allow(&[LeadershipEnded], "check_quorum", checked).is_some()
 }
@@ -110,11 +112,13 @@ fn append(node: &Rc<Node>, leadership: &Leadership) -> Option<()> {
     let queued = leadership.append(names.iter().map(|name| records::topic(name)));
     let commit = node.allow(&[LeadershipEnded], "an append", queued)?;
 
-    let epoch = leadership.epoch();
+    let (epoch, called_ms) = (leadership.epoch(), node.now_ms());
     let values: Vec<Value> = names.iter().map(|name| Value::topic(name)).collect();
     node.spawn(Task::Lead, async move |node| {
         if let Some(end) = wait_for(node, epoch, &commit, &values).await {
             node.event("append acknowledged", end);
+            let leader = Leader { node: node.id, epoch };
+            node.world.acknowledged.set(Some(Acknowledged { called_ms, leader, end }));
         }
     });
     Some(())

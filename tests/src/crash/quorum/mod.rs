@@ -3,7 +3,8 @@
 //! A node has only timers and a network. Each rule of safety is that of `kraftlog::quorum`. Each call runs in a task that can be delayed at
 //! every await, by up to half a second, and the node has no lock around its calls.
 //!
-//! - `parts`: the course of a history. `setup`, `cluster`, and `faults`: the machines, and what happens to them.
+//! - `parts`: the course of a history. `progress`: the part in which only a majority is healed.
+//! - `setup`, `cluster`, `faults`, and `disk_fault`: the machines, and what happens to them.
 //! - `world`, `node`, and `network`: tasks and messages. `election`, `leader`, `replication`, `subscriber`, and `snapshots` have the tasks.
 //! - `ledger`: the judge, with the list of the invariants. `view`, `writes`, and `records` bring its observations.
 //! - `delay`, `watchdog`: late tasks, and a thread that is blocked.
@@ -14,10 +15,11 @@
 //!
 //! In these histories, a thread that blocks for 30 real seconds counts as a deadlock. They have limits. Tasks switch only at awaits; the
 //! loom models of the engine cover threads. A disk call fails only for lack of space, and never during a start. No node loses its disk or is
-//! a broker, and no static quorum becomes dynamic. A snapshot is damaged only if the node can do without it.
+//! a broker, and no static quorum becomes dynamic. A node that has lost its last snapshot does not start again.
 
 mod cluster;
 mod delay;
+mod disk_fault;
 mod election;
 mod faults;
 mod leader;
@@ -25,6 +27,7 @@ mod ledger;
 mod network;
 mod node;
 mod parts;
+mod progress;
 mod records;
 mod replication;
 mod setup;
@@ -46,7 +49,8 @@ const BLOCKED_SECONDS: u32 = 30;
 /// Explores history `number` of a seed. After a deadlock, the thread of the history stays until the process ends.
 pub fn history(seed: u64, number: u64, tally: &mut Tally) -> Option<Violation> {
     let rng = fastrand::Rng::with_seed(seed ^ hash(&format!("quorum {number}")));
-    let (ticks, ended) = watchdog::run(BLOCKED_SECONDS, move |ticks| Cluster::new(rng, ticks).run());
+    let (ticks, ended) =
+        watchdog::run(BLOCKED_SECONDS, move |ticks| Cluster::new(rng, ticks).run(number % 5 < 3));
     let (what, disk) = match ended {
         Ok((tried, found)) => {
             tally.add(tried);

@@ -68,8 +68,9 @@ impl Node {
 
     fn send<R: Request>(&self, to: NodeId, request: R, inbox: Weak<Inbox<R>>, is_late: bool) {
         let (from, strays) = (self.id, Rc::clone(&self.memory.strays));
-        let Some(peer) = self.world.node(to).filter(|peer| peer.runs() && self.world.connects(from, to))
-        else {
+        let arrives =
+            self.world.connects(from, to) && !self.world.lost_requests.borrow().contains(&(from, to));
+        let Some(peer) = self.world.node(to).filter(|peer| peer.runs() && arrives) else {
             return;
         };
 
@@ -83,7 +84,8 @@ impl Node {
             if peer.suffers("answer late", FAULT_ONE_IN) {
                 peer.hold_message().await;
             }
-            if !peer.world.connects(from, to) || peer.suffers("answer lost", FAULT_ONE_IN) {
+            let returns = peer.world.connects(from, to) && !peer.world.is_one_way(from, to);
+            if !returns || peer.suffers("answer lost", FAULT_ONE_IN) {
                 return;
             }
             if peer.suffers("answer repeated", 10) {

@@ -21,7 +21,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-static QUORUM_STATE: LazyLock<PathBuf> = LazyLock::new(|| crate::crash::part_dir().join("quorum-state"));
+pub(super) static QUORUM_STATE: LazyLock<PathBuf> =
+    LazyLock::new(|| crate::crash::part_dir().join("quorum-state"));
 
 /// The kinds of tasks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -61,6 +62,8 @@ pub(super) struct Memory {
     /// The end of what its subscription has delivered.
     pub(super) delivered: Cell<Offset>,
     pub(super) had_full_disk: Cell<bool>,
+    /// It has a fault with which any call may fail.
+    pub(super) is_excused: Cell<bool>,
     pub(super) phase: Cell<Phase>,
     /// The tasks that have not ended.
     pub(super) tasks: RefCell<Vec<Task>>,
@@ -155,6 +158,10 @@ impl Node {
         self.member.election().leader == Some(self.id)
     }
 
+    pub(super) fn loaded_end(&self) -> Offset {
+        Offset(self.member.loader().image().provenance().end_offset)
+    }
+
     pub(super) fn now_ms(&self) -> u64 {
         self.world.clock.now_ms()
     }
@@ -243,6 +250,7 @@ impl Node {
     ) -> Option<T> {
         if let Err(error) = &result
             && self.is_open()
+            && !self.memory.is_excused.get()
             && !self.lacks_space(error)
             && !kinds.contains(&error.kind())
         {

@@ -1,7 +1,7 @@
 //! The parts of a history, and what the nodes must reach in each.
 //!
-//! 1. Faults and delays.
-//! 2. The calm time begins. All nodes follow one leader, and deliver a new commit.
+//! 1. Faults and delays. Then the calm time begins. In three of five histories, `progress.rs` comes next.
+//! 2. All nodes follow one leader, and deliver a new commit.
 //! 3. The leadership does not move, although one follower loses its connection and campaigns.
 //! 4. The clients stop. Each node has all committed records, and so each acknowledged append.
 //! 5. All nodes close, and each call returns.
@@ -13,7 +13,7 @@ use super::records::Value;
 use super::view::View;
 use super::world::FAULTS_MS;
 use crate::crash::report::Tally;
-use kraftlog::{Leader, Offset};
+use kraftlog::Leader;
 use kraftlog_io::sim::SimDisk;
 use std::rc::Rc;
 
@@ -24,19 +24,26 @@ const OPERATOR_DELAY_MS: u64 = 3000;
 
 impl Cluster {
     /// Returns what was tried, and the first violation with the files of all nodes.
-    pub(super) fn run(mut self) -> (Tally, Option<(String, SimDisk)>) {
-        let found = self.run_parts().err().map(|what| (what, self.files()));
+    pub(super) fn run(mut self, shows_progress: bool) -> (Tally, Option<(String, SimDisk)>) {
+        let found = self.run_parts(shows_progress).err().map(|what| (what, self.files()));
 
         // Nodes and world refer to each other.
         self.world.nodes.take();
         (self.world.tally.take(), found)
     }
 
-    fn run_parts(&mut self) -> Result<(), String> {
+    fn run_parts(&mut self, shows_progress: bool) -> Result<(), String> {
         while !self.world.clock.is_calm() {
             self.disturb();
             self.tick()?;
             self.restart_closed();
+        }
+
+        if shows_progress {
+            self.show_progress()?;
+        }
+        if self.world.has_lost_snapshots.get() {
+            return Ok(());
         }
 
         let leader = self.recover()?;
@@ -47,13 +54,22 @@ impl Cluster {
         self.wait("end its calls after close", |_| {}, Node::has_ended)
     }
 
-    fn recover(&mut self) -> Result<Leader, String> {
-        self.join_network();
+    /// Frees the disks, and lets all nodes start.
+    pub(super) fn settle(&mut self) -> Result<(), String> {
         self.world.setup.ids().for_each(|id| self.free_disk(id));
 
         // What the last faults have begun, such as a close or a resignation, needs this time.
-        let settled_ms = self.world.clock.now_ms() + TIMEOUT_MS;
-        self.wait("start", Cluster::restart_closed, |node| node.is_open() && node.now_ms() >= settled_ms)?;
+        self.wait_for_starts(TIMEOUT_MS)
+    }
+
+    pub(super) fn wait_for_starts(&mut self, ms_min: u64) -> Result<(), String> {
+        let settled_ms = self.world.clock.now_ms() + ms_min;
+        self.wait("start", Cluster::restart_closed, |node| node.is_open() && node.now_ms() >= settled_ms)
+    }
+
+    fn recover(&mut self) -> Result<Leader, String> {
+        self.join_network();
+        self.settle()?;
 
         let end = self.world.ledger.borrow().committed_end();
         self.wait("deliver a new commit", Cluster::help_observers, |node| node.memory.delivered.get() > end)?;
@@ -114,8 +130,8 @@ impl Cluster {
             |_| {},
             |node| {
                 let end = node.world.ledger.borrow().committed_end();
-                let loaded = Offset(node.member.loader().image().provenance().end_offset);
-                [node.member.unchecked_log().end_offset(), node.memory.delivered.get(), loaded] == [end; 3]
+                [node.member.unchecked_log().end_offset(), node.memory.delivered.get(), node.loaded_end()]
+                    == [end; 3]
             },
         )?;
 
@@ -143,7 +159,7 @@ impl Cluster {
         while let Some(id) = world.setup.ids().find(|id| !world.node(*id).is_some_and(|node| is_done(&node)))
         {
             if world.clock.now_ms() > deadline {
-                let states: String = self.nodes().iter().map(|node| describe(node)).collect();
+                let states = self.describe();
                 return Err(format!("node {id} does not {what} in {PATIENCE_MS} ms without faults{states}"));
             }
             self.tick()?;
@@ -152,7 +168,11 @@ impl Cluster {
         Ok(())
     }
 
-    fn nodes(&self) -> Vec<Rc<Node>> {
+    pub(super) fn describe(&self) -> String {
+        self.nodes().iter().map(|node| describe(node)).collect()
+    }
+
+    pub(super) fn nodes(&self) -> Vec<Rc<Node>> {
         self.world.nodes.borrow().values().cloned().collect()
     }
 }
@@ -168,6 +188,9 @@ fn is_with_newest_leader(node: &Node) -> bool {
 }
 
 fn describe(node: &Node) -> String {
-    let (phase, tasks) = (node.memory.phase.get(), node.memory.tasks.borrow());
-    format!("\n  node {}: {phase:?} with the tasks {tasks:?} and {:?}", node.id, View::of(&node.member))
+    let (phase, mut tasks) = (node.memory.phase.get(), node.memory.tasks.borrow().clone());
+    tasks.truncate(20);
+
+    let (id, obstacle, view) = (node.id, node.member.obstacle(), View::of(&node.member));
+    format!("\n  node {id}: {phase:?} with the tasks {tasks:?}, the obstacle {obstacle:?}, and {view:?}")
 }

@@ -9,6 +9,10 @@ use std::rc::Rc;
 pub(super) async fn write(node: &Rc<Node>) {
     while node.runs() {
         node.pause(300).await;
+        if node.world.has_lost_snapshots.get() {
+            return;
+        }
+
         node.spawn(Task::Snapshot, async |node| {
             let written = node.may_drop(node.member.loader().write_snapshot()).await?;
             node.may_fail(written).map(|frozen| node.event("snapshot written", frozen.id))
@@ -42,9 +46,10 @@ pub(super) async fn clean(node: &Rc<Node>) {
 
 /// Damages or removes a snapshot, mostly the newest, if the node can build its state without it.
 pub(super) fn damage(node: &Node, disk: &SimDisk) -> Option<()> {
-    let (mut rng, mut damaged) = (node.rng(), node.world.damaged.borrow_mut());
+    let mut rng = node.rng();
     let mut intact = node.member.unchecked_log().snapshots();
-    intact.retain(|(id, _)| *id != SnapshotId::ZERO && !damaged.contains(&(node.id, *id)));
+    intact
+        .retain(|(id, _)| *id != SnapshotId::ZERO && !node.world.damaged.borrow().contains(&(node.id, *id)));
     if node.world.clock.is_calm()
         || node.memory.had_full_disk.get()
         || (intact.len() < 2 && node.member.unchecked_log().start_offset() > Offset::ZERO)
@@ -53,9 +58,23 @@ pub(super) fn damage(node: &Node, disk: &SimDisk) -> Option<()> {
     }
 
     let (id, _) = if rng.bool() { intact.pop() } else { rng.choice(intact) }?;
-    let path = node.member.unchecked_log().snapshot_path(id);
+    damage_file(node, disk, id)
+}
+
+/// Replaces the committed records by a snapshot, and damages that.
+pub(super) async fn keep_only_a_damaged_one(node: &Rc<Node>) -> Option<()> {
+    let id = node.may_fail(node.member.loader().write_snapshot().await)?.id;
+    let start = node.may_fail(node.member.unchecked_log().delete_before(id).await)?;
+
+    node.event("only snapshot lost", start);
+    node.world.ledger.borrow_mut().allow_no_snapshot(node.id);
+    damage_file(node, node.machine().disk(), id)
+}
+
+fn damage_file(node: &Node, disk: &SimDisk, id: SnapshotId) -> Option<()> {
+    let (mut rng, path) = (node.rng(), node.member.unchecked_log().snapshot_path(id));
     let mut bytes = disk.read(&path)?;
-    damaged.insert((node.id, id));
+    node.world.damaged.borrow_mut().insert((node.id, id)).then_some(())?;
     node.world.ledger.borrow_mut().allow_early_start(node.id);
 
     // The CRC of a batch does not cover its first bytes, so a change must be longer than these.

@@ -5,7 +5,7 @@ use super::node::Node;
 use super::setup::Setup;
 use crate::crash::report::Tally;
 use crate::crash::trace_event;
-use kraftlog::{NodeId, SnapshotId};
+use kraftlog::{Leader, NodeId, Offset, SnapshotId};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -21,6 +21,14 @@ pub(super) const FAULTS_MS: u64 = 3000;
 #[derive(Clone)]
 pub(super) struct Clock(pub(super) Arc<AtomicU64>);
 
+/// An append whose client has got its answer.
+#[derive(Clone, Copy)]
+pub(super) struct Acknowledged {
+    pub(super) called_ms: u64,
+    pub(super) leader: Leader,
+    pub(super) end: Offset,
+}
+
 pub(super) struct World {
     pub(super) setup: Setup,
     pub(super) clock: Clock,
@@ -29,6 +37,16 @@ pub(super) struct World {
     pub(super) nodes: RefCell<BTreeMap<NodeId, Rc<Node>>>,
     /// These nodes reach only each other.
     pub(super) separated: RefCell<BTreeSet<NodeId>>,
+    /// Each request from the first node to the second one is lost.
+    pub(super) lost_requests: RefCell<BTreeSet<(NodeId, NodeId)>>,
+    /// The same for the answers to these requests.
+    pub(super) lost_answers: RefCell<BTreeSet<(NodeId, NodeId)>>,
+    /// While this is set, all other requests of candidates are lost.
+    pub(super) only_pre_votes_of: Cell<Option<NodeId>>,
+    /// Nodes may have lost their last snapshot. Nobody asks them for a new one.
+    pub(super) has_lost_snapshots: Cell<bool>,
+    /// The last one.
+    pub(super) acknowledged: Cell<Option<Acknowledged>>,
     /// The nodes that were no new voters when they stopped.
     pub(super) were_not_new: RefCell<BTreeSet<NodeId>>,
     /// The snapshots that were damaged or removed.
@@ -67,6 +85,11 @@ impl World {
             ledger: RefCell::new(Ledger::new(setup)),
             nodes: RefCell::default(),
             separated: RefCell::default(),
+            lost_requests: RefCell::default(),
+            lost_answers: RefCell::default(),
+            only_pre_votes_of: Cell::default(),
+            has_lost_snapshots: Cell::default(),
+            acknowledged: Cell::default(),
             were_not_new: RefCell::default(),
             damaged: RefCell::default(),
             has_clients: Cell::new(true),
@@ -82,6 +105,11 @@ impl World {
     pub(super) fn connects(&self, one: NodeId, other: NodeId) -> bool {
         let separated = self.separated.borrow();
         separated.contains(&one) == separated.contains(&other)
+    }
+
+    /// True if `from` never gets an answer of `to`.
+    pub(super) fn is_one_way(&self, from: NodeId, to: NodeId) -> bool {
+        [&self.lost_requests, &self.lost_answers].iter().any(|lost| lost.borrow().contains(&(from, to)))
     }
 
     pub(super) fn trace(&self, id: NodeId, what: impl Display) {

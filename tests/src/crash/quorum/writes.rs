@@ -1,41 +1,57 @@
 //! Copies what a node writes to its segments. So the ledger knows each record, also those that the engine adds, before any node reads it.
 
+use super::disk_fault::DiskFault;
 use super::records::{self, Decoded};
 use crate::support::wrapped::{Appended, Layer, Step, Written};
 use bytes::{Bytes, BytesMut};
 use kraftlog_codecs::batch::Batches;
 use kraftlog_io::error::Result;
-use kraftlog_io::{Disk, File, OpenHow};
+use kraftlog_io::{AppendSyncError, Disk, File, Op, OpenHow};
 use parking_lot::Mutex;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
-/// The writes that the ledger has not seen yet. Some of them may have failed.
 #[derive(Default)]
-pub(super) struct Writes(Mutex<Vec<Bytes>>);
+pub(super) struct Writes {
+    /// The writes that the ledger has not seen yet. Some of them may have failed.
+    unseen: Mutex<Vec<Bytes>>,
+    fault: OnceLock<DiskFault>,
+}
 
 impl Writes {
+    pub(super) fn break_disk(&self, fault: DiskFault) {
+        assert!(self.fault.set(fault).is_ok(), "the disk has a fault already");
+    }
+
     pub(super) fn take_batches(&self) -> Vec<Decoded> {
-        let written = std::mem::take(&mut *self.0.lock());
+        let written = std::mem::take(&mut *self.unseen.lock());
 
         // The zeros that prepare a segment are no batch.
         let batches = written.iter().flat_map(|bytes| Batches::new(bytes).map_while(|(_, batch)| batch.ok()));
         batches.map(|batch| records::decode(&batch)).collect()
     }
 
+    async fn suffer(&self, op: Op) {
+        if let Some(fault) = self.fault.get() {
+            fault.before(op).await;
+        }
+    }
+
     fn note(&self, file: &dyn File, bufs: &[Bytes]) {
         if file.path().extension().is_some_and(|extension| extension == "log") {
-            self.0.lock().extend_from_slice(bufs);
+            self.unseen.lock().extend_from_slice(bufs);
         }
     }
 }
 
 impl Layer for Writes {
     async fn open(&self, disk: &dyn Disk, path: &Path, how: OpenHow) -> Result<Arc<dyn File>> {
+        self.suffer(Op::Open).await;
         disk.open(path, how).await
     }
 
     async fn read_at(&self, file: &dyn File, position: u64, len: usize, buf: BytesMut) -> Result<BytesMut> {
+        self.suffer(Op::Read).await;
         file.read_at(position, len, buf).await
     }
 
@@ -43,18 +59,28 @@ impl Layer for Writes {
         if let Step::Write(file, _, bufs) = &step {
             self.note(&**file, bufs);
         }
+        self.suffer(step.subject().0).await;
         step.take(disk).await
     }
 
     async fn append_and_sync(
         &self,
-        _disk: &dyn Disk,
+        disk: &dyn Disk,
         file: &Arc<dyn File>,
         position: u64,
         bufs: &[Bytes],
         written: Written<'_>,
     ) -> Appended {
-        self.note(&**file, bufs);
-        file.append_and_sync(position, bufs, written).await
+        if self.fault.get().is_none() {
+            self.note(&**file, bufs);
+            return file.append_and_sync(position, bufs, written).await;
+        }
+
+        let write = Step::Write(Arc::clone(file), position, bufs.to_vec());
+        self.take(disk, write).await.map_err(AppendSyncError::Write)?;
+        if let Some(written) = written {
+            written();
+        }
+        self.take(disk, Step::SyncData(Arc::clone(file))).await.map_err(AppendSyncError::Sync)
     }
 }

@@ -2,6 +2,7 @@
 
 use super::logs::{Record, end_of, starts_with};
 use super::{Checked, Ledger, index};
+use crate::crash::quorum::records::Voters;
 use crate::crash::quorum::view::View;
 use kraftlog::{EpochEnd, NodeId, Offset};
 
@@ -26,6 +27,16 @@ impl Ledger {
             .values()
             .next_back()
             .is_some_and(|term| self.voters_of(&term.log).most(|voter| voter != node))
+    }
+
+    pub(crate) fn has_newest_leader_committed(&self) -> bool {
+        self.terms.values().next_back().is_some_and(|term| term.committed > 0)
+    }
+
+    /// The committed voters, and those of each log that a next leader can have.
+    pub(crate) fn possible_voters(&self) -> Vec<Voters> {
+        let logs = self.terms.values().map(|term| &term.log).filter(|log| starts_with(log, &self.committed));
+        logs.chain([&self.committed]).map(|log| self.voters_of(log)).collect()
     }
 
     /// True if a committed record of this epoch ends at this offset.

@@ -36,6 +36,14 @@ impl Ledger {
         self.names(Leader { node: leader, epoch })
     }
 
+    /// The stopped node has lost `quorum-state`. It starts in the epoch of its log.
+    pub(crate) fn forgets_votes(&mut self, node: NodeId) {
+        self.forgotten_votes.extend(self.votes.keys().filter(|(voter, _)| *voter == node));
+
+        let known = self.known(node);
+        (known.epoch, known.vote, known.has_lost_file) = (Epoch::ZERO, None, true);
+    }
+
     /// The node is not storing an election.
     pub(crate) fn rests(&mut self, node: NodeId) -> Checked {
         let known = self.known(node);
@@ -100,6 +108,9 @@ impl Ledger {
         let epoch = election.epoch;
 
         let known = self.known(node);
+        if known.has_lost_file && known.file.is_none() {
+            known.file_epoch = position.epoch;
+        }
         let (before, stored) = (std::mem::replace(&mut known.epoch, epoch), known.file_epoch);
         require!(epoch >= before, "its epoch falls from {before} to {epoch}");
         require!(epoch <= stored, "it is in epoch {epoch}, but its quorum-state has epoch {stored}");
@@ -167,6 +178,9 @@ impl Ledger {
             "node {candidate} is a candidate in epoch {epoch} without a majority of pre-votes"
         );
 
+        if self.forgotten_votes.remove(&(node, epoch)) {
+            self.votes.remove(&(node, epoch));
+        }
         let first = *self.votes.entry((node, epoch)).or_insert(candidate);
         require!(first == candidate, "it has voted for {first} and for {candidate} in epoch {epoch}");
         Ok(())

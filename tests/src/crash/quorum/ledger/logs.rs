@@ -76,6 +76,10 @@ impl Ledger {
     fn check_change(&self, epoch: Epoch, log: &[Record], new: &Voters) -> Checked {
         let old = self.voters_of(log);
         let changed = self.setup.ids().filter(|id| old.contains(*id) != new.contains(*id)).count();
+        // A new leader corrects its own port.
+        if changed == 0 {
+            return Ok(());
+        }
         require!(changed == 1, "it changes {old:?} to {new:?} in one step");
 
         let first_own = log.partition_point(|record| record.epoch < epoch);

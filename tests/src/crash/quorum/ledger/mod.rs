@@ -55,6 +55,8 @@ pub(super) struct Ledger {
     candidates: BTreeMap<Epoch, BTreeSet<NodeId>>,
     /// The candidate of each voter in each epoch.
     votes: BTreeMap<(NodeId, Epoch), NodeId>,
+    /// The voter may give these votes once more.
+    forgotten_votes: BTreeSet<(NodeId, Epoch)>,
     nodes: BTreeMap<NodeId, Known>,
     /// What only the ledger can count.
     events: Vec<(&'static str, Offset)>,
@@ -84,6 +86,11 @@ struct Known {
     /// The last high watermark from a leader, and the epoch of that leader.
     told: (Offset, Epoch),
     may_start_early: bool,
+    may_lack_snapshot: bool,
+    /// In this run.
+    may_be_fenced: bool,
+    /// Its `quorum-state` was removed.
+    has_lost_file: bool,
 }
 
 impl Ledger {
@@ -96,6 +103,7 @@ impl Ledger {
             effects: Effects::default(),
             candidates: BTreeMap::new(),
             votes: BTreeMap::new(),
+            forgotten_votes: BTreeSet::new(),
             nodes: setup.ids().map(|id| (id, Known::default())).collect(),
             events: Vec::new(),
         }
@@ -105,6 +113,7 @@ impl Ledger {
     pub(super) fn stopped(&mut self, node: NodeId) {
         let known = self.known(node);
         (known.view, known.file, known.file_epoch) = (None, None, Epoch::ZERO);
+        known.may_be_fenced = false;
     }
 
     pub(super) fn take_events(&mut self) -> Vec<(&'static str, Offset)> {

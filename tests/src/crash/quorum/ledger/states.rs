@@ -1,7 +1,7 @@
 //! What holds for an open log at every moment.
 
 use super::logs::starts_with;
-use super::{Checked, Ledger, index};
+use super::{Checked, Known, Ledger, index};
 use crate::crash::quorum::records::Voters;
 use crate::crash::quorum::view::View;
 use kraftlog::{Epoch, EpochEnd, Leader, NodeId, Offset, Validity};
@@ -12,8 +12,17 @@ impl Ledger {
         self.known(node).may_start_early = true;
     }
 
+    pub(crate) fn allow_no_snapshot(&mut self, node: NodeId) {
+        self.known(node).may_lack_snapshot = true;
+    }
+
+    pub(crate) fn allow_fence(&mut self, node: NodeId) {
+        self.known(node).may_be_fenced = true;
+    }
+
     pub(crate) fn look(&mut self, node: NodeId, view: View) -> Checked {
-        require!(!view.ends.is_fenced, "its log is fenced, although no sync has failed");
+        let may_be_fenced = self.known(node).may_be_fenced;
+        require!(may_be_fenced || !view.ends.is_fenced, "its log is fenced, although no sync has failed");
         self.look_at_election(node, &view)?;
 
         let known = self.known(node);
@@ -85,10 +94,13 @@ impl Ledger {
             require!(*validity == Validity::Valid, "a fetch after its snapshot {id} gets {validity:?}");
         }
 
-        let may_start_early = self.nodes[&node].may_start_early;
+        let Known { may_start_early, may_lack_snapshot, .. } = self.nodes[&node];
         let (start, first) = (view.ends.start, view.snapshots.first().map(|(id, _)| id.end_offset));
         require!(
-            start == Offset::ZERO || first == Some(start) || (may_start_early && first > Some(start)),
+            start == Offset::ZERO
+                || first == Some(start)
+                || (may_start_early && first > Some(start))
+                || (may_lack_snapshot && first.is_none()),
             "its log starts at {start}, but its first snapshot ends at {first:?}"
         );
 

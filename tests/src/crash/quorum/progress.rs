@@ -1,0 +1,222 @@
+//! Progress: a sound majority commits, whatever has happened before, and whatever the other nodes do.
+//!
+//! After the random faults, only a majority of voters that are not new is healed. Each other node gets faults
+//! that last: of its disk, of its links in one direction, or both. Within [`PROGRESS_MS`], three appends in a
+//! row must each be committed and loaded by all healed nodes within [`APPEND_MS`].
+//!
+//! - If there is no such majority, the rule for elections needs all voters, and all are healed.
+//! - During a change of the voters, the healed nodes are a majority of the old set and of the new one.
+//! - A healed node need not have the appends of a leader that it cannot reach, if that leader commits with
+//!   others. Nor need an observer in a higher epoch, which reports that. Kafka has both limits, too.
+
+use super::cluster::Cluster;
+use super::disk_fault::DiskFault;
+use super::election::TIMEOUT_MS;
+use super::node::{Node, QUORUM_STATE, Task};
+use super::snapshots;
+use kraftlog::{NodeId, Offset};
+use kraftlog_io::sim::SimDisk;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+const PROGRESS_MS: u64 = 20_000;
+/// Less than one sync of a slow disk, so that a leader with such a disk is not enough.
+const APPEND_MS: u64 = 500;
+
+impl Cluster {
+    /// Afterwards, all nodes are sound again, unless they have lost their snapshots.
+    pub(super) fn show_progress(&mut self) -> Result<(), String> {
+        self.settle()?;
+        match self.rng.u8(..5) {
+            0 => self.lose_votes()?,
+            1 => self.lose_snapshots()?,
+            _ => {}
+        }
+
+        let faulty = self.choose_faulty();
+        faulty.iter().for_each(|id| self.break_for_ever(*id));
+        if self.rng.bool() {
+            self.lose_campaign()?;
+        }
+        self.join_network();
+        self.expect_appends(&faulty)?;
+
+        self.world.lost_requests.take();
+        self.world.lost_answers.take();
+        if !self.world.has_lost_snapshots.get() {
+            faulty.into_iter().for_each(|id| self.restart(id, "kill", SimDisk::fork));
+        }
+        Ok(())
+    }
+
+    /// Some or all nodes start again without `quorum-state`.
+    fn lose_votes(&mut self) -> Result<(), String> {
+        let mut nodes = self.nodes();
+        self.rng.shuffle(&mut nodes);
+        // Without records, such a node would look like one that has lost its disk.
+        nodes.retain(|node| node.member.ends().durable_end > Offset::ZERO);
+
+        // An epoch that all voters have forgotten can get a second leader, as in Kafka.
+        let is_remembered = self.world.ledger.borrow().has_newest_leader_committed();
+        nodes.retain(|node| is_remembered || node.member.voters().len() > 1);
+        let count = if is_remembered { self.rng.usize(1..=5) } else { 1 };
+
+        let ids: Vec<NodeId> = nodes.into_iter().take(count).map(|node| node.id).collect();
+        for id in ids {
+            self.restart(id, "start without quorum-state", |disk, seed| {
+                let disk = disk.fork(seed);
+                disk.remove_file(&QUORUM_STATE).expect("a node with records has a vote");
+                disk
+            });
+            self.world.ledger.borrow_mut().forgets_votes(id);
+            self.world.were_not_new.borrow_mut().remove(&id);
+        }
+        self.wait_for_starts(0)
+    }
+
+    /// Some nodes fall behind. The others replace their records by a snapshot, which is then damaged.
+    fn lose_snapshots(&mut self) -> Result<(), String> {
+        self.split_network();
+        self.world.has_lost_snapshots.set(true);
+        self.run_for(4 * TIMEOUT_MS)?;
+
+        // Without clients, nothing is committed after the snapshot.
+        self.world.has_clients.set(self.rng.bool());
+        self.run_for(TIMEOUT_MS / 2)?;
+        for node in self.nodes() {
+            node.memory.is_excused.set(true);
+            node.spawn(Task::Snapshot, snapshots::keep_only_a_damaged_one);
+        }
+
+        self.run_for(TIMEOUT_MS)?;
+        self.world.has_clients.set(true);
+        Ok(())
+    }
+
+    /// One node may win the pre-votes, and so get ahead of the leader. All other requests for votes are lost.
+    fn lose_campaign(&mut self) -> Result<(), String> {
+        self.world.only_pre_votes_of.set(Some(NodeId(self.rng.i32(0..self.world.setup.nodes))));
+        self.end_all_timers();
+        self.run_for(TIMEOUT_MS / 2)?;
+
+        self.world.only_pre_votes_of.set(None);
+        Ok(())
+    }
+
+    /// As many nodes as the others can do without; often with the leader.
+    fn choose_faulty(&mut self) -> BTreeSet<NodeId> {
+        let mut nodes = self.nodes();
+        self.rng.shuffle(&mut nodes);
+        if self.rng.bool() {
+            nodes.sort_by_key(|node| !node.leads());
+        }
+
+        let sets = self.world.ledger.borrow().possible_voters();
+        let is_new = |id| nodes.iter().any(|node| node.id == id && node.member.is_new_voter());
+        let can_do_without = |faulty: &BTreeSet<NodeId>| {
+            sets.iter().all(|voters| voters.most(|id| !faulty.contains(&id) && !is_new(id)))
+        };
+
+        let mut faulty = BTreeSet::new();
+        if !can_do_without(&faulty) {
+            self.world.event(NodeId(0), "all voters needed", "");
+        }
+        for node in &nodes {
+            faulty.insert(node.id);
+            if !can_do_without(&faulty) {
+                faulty.remove(&node.id);
+            }
+        }
+        faulty
+    }
+
+    fn break_for_ever(&mut self, id: NodeId) {
+        let node = self.world.node(id).expect("all nodes run");
+        node.memory.is_excused.set(true);
+
+        let kinds = self.rng.u8(..6);
+        if kinds < 4 {
+            self.break_disk(&node);
+        }
+        if kinds > 2 {
+            self.break_links(&node);
+        }
+    }
+
+    fn break_disk(&mut self, node: &Node) {
+        let slow = Duration::from_millis(self.rng.u64(3 * APPEND_MS..8 * APPEND_MS));
+        let (event, fault) = match self.rng.u8(..5) {
+            0 => ("disk hangs for ever", DiskFault::Hangs),
+            1 => ("syncs hang for ever", DiskFault::SyncsHang),
+            2 => ("disk slow for ever", DiskFault::SyncsTake(slow, node.machine().rt())),
+            3 => {
+                self.world.ledger.borrow_mut().allow_fence(node.id);
+                ("lane panics", DiskFault::PanicsAfter(self.rng.u32(..20).into()))
+            }
+            _ => {
+                node.event("disk full for ever", "");
+                return self.fill_disk(node);
+            }
+        };
+        node.event(event, "");
+        node.writes.break_disk(fault);
+    }
+
+    /// Its links to all or some nodes lose the requests or the answers of one side.
+    fn break_links(&mut self, node: &Node) {
+        let (is_outward, is_partial, loses_answers) =
+            (self.rng.bool(), self.rng.bool(), self.rng.u8(..3) == 0);
+        let others =
+            self.world.setup.ids().filter(|other| *other != node.id && (!is_partial || self.rng.bool()));
+        let links: Vec<_> =
+            others.map(|other| if is_outward { (node.id, other) } else { (other, node.id) }).collect();
+
+        node.event("one-way links for ever", format_args!("{links:?}, answers: {loses_answers}"));
+        let lost = if loses_answers { &self.world.lost_answers } else { &self.world.lost_requests };
+        lost.borrow_mut().extend(links);
+    }
+
+    fn expect_appends(&self, faulty: &BTreeSet<NodeId>) -> Result<(), String> {
+        let healed_ms = self.world.clock.now_ms();
+        let mut in_a_row = 0;
+        while in_a_row < 3 {
+            in_a_row = if self.appends_in_time(faulty)? { in_a_row + 1 } else { 0 };
+            if self.world.clock.now_ms() > healed_ms + PROGRESS_MS {
+                return Err(format!("no progress in {PROGRESS_MS} ms without {faulty:?}{}", self.describe()));
+            }
+        }
+
+        let ms = self.world.clock.now_ms() - healed_ms;
+        let event = if ms > PROGRESS_MS / 4 { "late progress" } else { "progress" };
+        self.world.event(NodeId(0), event, format_args!("after {ms} ms"));
+        Ok(())
+    }
+
+    /// True as soon as the healed nodes have an acknowledged append that a client has made after this call.
+    fn appends_in_time(&self, faulty: &BTreeSet<NodeId>) -> Result<bool, String> {
+        let since_ms = self.world.clock.now_ms();
+        let mut healed = self.nodes();
+        healed.retain(|node| !faulty.contains(&node.id));
+
+        let mut first = None;
+        for _ in 0..APPEND_MS {
+            self.tick()?;
+            first = first.or(self.world.acknowledged.get().filter(|append| append.called_ms > since_ms));
+            let Some(append) = first else { continue };
+
+            let has_append = |node: &Node| {
+                node.loaded_end() >= append.end
+                    || self.world.is_one_way(node.id, append.leader.node)
+                    || node.memory.ahead_of.get() == Some(append.leader)
+            };
+            if healed.iter().all(|node| has_append(node)) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    fn run_for(&self, ms: u64) -> Result<(), String> {
+        (0..ms).try_for_each(|_| self.tick())
+    }
+}
