@@ -1,6 +1,7 @@
 //! Errors with the operation and the path.
 
 use rustix::io::Errno;
+use std::any::Any;
 use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -42,6 +43,8 @@ pub enum Op {
     Lock,
     /// Starting the thread of a lane.
     StartLane,
+    /// Running a lane, which has panicked. The cause has the message of the panic.
+    RunLane,
 }
 
 impl fmt::Display for Op {
@@ -63,6 +66,7 @@ impl fmt::Display for Op {
             Op::SetMode => "change the mode of",
             Op::Lock => "lock",
             Op::StartLane => "start an I/O lane for",
+            Op::RunLane => "continue an I/O lane for",
         })
     }
 }
@@ -111,6 +115,11 @@ impl IoError {
     /// Adds the operation and the path to an error of the operating system.
     pub fn new(op: Op, path: impl AsRef<Path>, cause: impl Into<io::Error>) -> IoError {
         IoError { op, path: path.as_ref().to_path_buf(), cause: Arc::new(cause.into()) }
+    }
+
+    /// The panic of the lane with this name, which worked in `dir`. Its operation is [`Op::RunLane`].
+    pub fn of_panic(lane: &str, dir: &Path, panic: &(dyn Any + Send)) -> IoError {
+        IoError::new(Op::RunLane, dir, io::Error::other(format!("{lane} panicked: {}", panic_text(panic))))
     }
 
     /// The kind of the failure.
@@ -165,4 +174,15 @@ pub(crate) fn with_causes(error: &dyn std::error::Error) -> String {
         cause = error.source();
     }
     text
+}
+
+/// The message of a panic.
+pub(crate) fn panic_text(panic: &(dyn Any + Send)) -> &str {
+    if let Some(text) = panic.downcast_ref::<&'static str>() {
+        text
+    } else if let Some(text) = panic.downcast_ref::<String>() {
+        text
+    } else {
+        "a panic without a message"
+    }
 }

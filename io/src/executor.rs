@@ -155,17 +155,6 @@ pub(crate) fn wake_guarded(waker: Waker) {
     let _ = catch_unwind(AssertUnwindSafe(|| waker.wake()));
 }
 
-/// The message of a panic.
-pub(crate) fn panic_text(panic: &(dyn Any + Send)) -> &str {
-    if let Some(text) = panic.downcast_ref::<&'static str>() {
-        text
-    } else if let Some(text) = panic.downcast_ref::<String>() {
-        text
-    } else {
-        "a panic without a message"
-    }
-}
-
 #[cfg(all(test, target_os = "linux", feature = "uring"))]
 mod tests {
     use super::block_on;

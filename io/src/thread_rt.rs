@@ -6,7 +6,7 @@
 //! lane itself may drop the last handle of a directory.
 
 use crate::disk::{BoxFuture, Disk};
-use crate::error::{IoError, Op, Result, with_causes};
+use crate::error::{IoError, Op, Result, panic_text, with_causes};
 use crate::executor::{self, CatchPanic};
 use crate::file_system::FileSystem;
 use crate::probe::{self, BackendChoice, BackendError, BackendReport};
@@ -18,6 +18,7 @@ use crate::uring;
 use std::future::Future;
 use std::hash::{BuildHasher, RandomState};
 use std::num::NonZeroUsize;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -181,8 +182,11 @@ fn guarded(lane: LaneFn, route: Route) -> LocalFuture<'static, ()> {
         if let Err(panic) =
             CatchPanic::new(Box::pin(async move { lane(SystemDisk::with(route)).await })).await
         {
-            let (thread, text) = (std::thread::current(), executor::panic_text(&*panic));
-            tracing::error!(lane = thread.name(), panic = text, "an I/O lane panicked and has ended");
+            let (thread, text) = (std::thread::current(), panic_text(&*panic));
+            // The first panic may be that of the subscriber. A second one must not end the driver of a ring.
+            let _ = catch_unwind(AssertUnwindSafe(|| {
+                tracing::error!(lane = thread.name(), panic = text, "an I/O lane panicked and has ended");
+            }));
         }
     })
 }

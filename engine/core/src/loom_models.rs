@@ -202,9 +202,9 @@ fn a_push_during_the_close_is_taken_or_refused_never_lost() {
         assert_eq!(closer.join().expect("no panic"), Ok(()));
         match pusher.join().expect("no panic") {
             Ok(()) => assert_eq!(taken, [7, 8], "the last operation is the last"),
-            Err(QueueClosed) => assert_eq!(taken, [8]),
+            Err(_) => assert_eq!(taken, [8]),
         }
-        assert_eq!(queue.push(9), Err(QueueClosed));
+        assert!(queue.push(9).is_err());
     });
 }
 
@@ -309,7 +309,7 @@ fn after_the_lane_failed_the_queued_appends_of_a_fenced_log_no_append_is_queued(
                 // As `MetadataLog::append_*`: the check of the fence and the queueing are one step.
                 let append = |op| {
                     queue.push_with(|()| match fence.get() {
-                        Some(_) => Err(QueueClosed),
+                        Some(_) => Err(QueueClosed::ByProgram),
                         None => Ok((op, ())),
                     })
                 };

@@ -13,7 +13,7 @@ use kraftlog_codecs::metadata::{RemoveTopicRecord, TopicRecord};
 use kraftlog_codecs::uuid::Uuid;
 
 const ID: &str = "Jk01gj4RQRegVl2GLqYuTg";
-const WITH_ID: i16 = MetadataVersion::WITH_CLUSTER_ID.0;
+pub(crate) const WITH_ID: i16 = MetadataVersion::WITH_CLUSTER_ID.0;
 
 pub(crate) fn topic(number: u64) -> Vec<u8> {
     value(TopicRecord {
@@ -40,7 +40,7 @@ fn start(place: &Place, configure: fn(&mut LogConfig)) -> (MetadataLog, Loader) 
     (log, loader)
 }
 
-fn start_node(place: &Place, cluster_id: Option<&str>) -> (Node, MetadataLog) {
+pub(crate) fn start_node(place: &Place, cluster_id: Option<&str>) -> (Node, MetadataLog) {
     let (path, mut options) = (place.path().to_str().unwrap(), StartOptions::default());
     options.cluster_id = cluster_id.map(str::to_owned);
     let started =

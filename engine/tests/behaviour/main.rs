@@ -38,6 +38,7 @@ mod format_size;
 mod in_flight;
 mod inspect;
 mod kafka_log_tests;
+mod lane_panics;
 mod leadership;
 mod leadership_races;
 mod linked_files;

@@ -8,10 +8,13 @@ use kraftlog_io::{
     Allocate, AppendSyncError, BoxFuture, DirId, Disk, Entry, File, HeldLock, LaneFn, LocalFuture, LockError,
     Op, OpenHow, Rt,
 };
+use std::future::poll_fn;
 use std::ops::Range;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 
 /// What an append calls between its write and its sync.
@@ -114,9 +117,31 @@ pub fn wrap_lanes(
     Arc::new(WrappedRt { inner, wrap })
 }
 
+/// The message of [`inject_panic`].
+pub const INJECTED_PANIC: &str = "a panic that the test has injected";
+
+/// Panics without output. If this ends a lane of [`wrap_lanes`], a simulated machine continues. Any other
+/// panic in a lane still fails the test.
+pub fn inject_panic() -> ! {
+    resume_unwind(Box::new(INJECTED_PANIC))
+}
+
 /// The lane, with a layer above its disk.
 pub fn with_layer(lane: LaneFn, layer: Arc<impl Layer>) -> LaneFn {
     Box::new(move |inner| lane(Arc::new(WrappedDisk { inner, layer })))
+}
+
+fn until_injected_panic(lane: LaneFn) -> LaneFn {
+    Box::new(move |disk| {
+        let mut lane = lane(disk);
+        Box::pin(poll_fn(move |context| {
+            match catch_unwind(AssertUnwindSafe(|| lane.as_mut().poll(context))) {
+                Ok(polled) => polled,
+                Err(panic) if panic.downcast_ref() == Some(&INJECTED_PANIC) => Poll::Ready(()),
+                Err(panic) => resume_unwind(panic),
+            }
+        }))
+    })
 }
 
 struct WrappedRt<W> {
@@ -126,13 +151,13 @@ struct WrappedRt<W> {
 
 impl<W: Fn(&str, LaneFn) -> Result<LaneFn> + Send + Sync> Rt for WrappedRt<W> {
     fn spawn_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
-        self.inner.spawn_lane(name, dir, (self.wrap)(name, lane)?)
+        self.inner.spawn_lane(name, dir, until_injected_panic((self.wrap)(name, lane)?))
     }
     fn spawn_shared_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
-        self.inner.spawn_shared_lane(name, dir, (self.wrap)(name, lane)?)
+        self.inner.spawn_shared_lane(name, dir, until_injected_panic((self.wrap)(name, lane)?))
     }
     fn spawn_busy_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
-        self.inner.spawn_busy_lane(name, dir, (self.wrap)(name, lane)?)
+        self.inner.spawn_busy_lane(name, dir, until_injected_panic((self.wrap)(name, lane)?))
     }
     fn run_as_task(&self, rest: BoxFuture<'static, ()>) -> LocalFuture<'static, ()> {
         self.inner.run_as_task(rest)

@@ -65,7 +65,7 @@ struct Part {
 
 /// Starts the lane.
 pub(crate) fn spawn(shared: &Arc<Shared>) -> Result<(), IoError> {
-    shared.rt.spawn_busy_lane("kraftlog-bulk", &shared.part_dir, shared.counted(run))
+    shared.spawn_busy_lane("kraftlog-bulk", run)
 }
 
 /// Serves the bulk queue until it is closed and empty. Then it removes the remaining `.part` files.
@@ -94,15 +94,6 @@ struct BulkLane {
     pace: Pace,
     /// What may be written before the lane asks again for the free space of the disk.
     space: u64,
-}
-
-impl Drop for BulkLane {
-    fn drop(&mut self) {
-        // The callers of the dropped operations get `Closed`.
-        let queue = self.shared.snapshots.bulk_queue();
-        queue.close();
-        drop(queue.with(|(), waiting| std::mem::take(waiting)));
-    }
 }
 
 impl BulkLane {
@@ -361,6 +352,6 @@ async fn install_received(
     let (answer, installed) = oneshot();
     let snapshot = VerifiedSnapshot { id, bytes, head, received: Some((part, leader.epoch)) };
     shared.log_queue.push(LogOp::InstallSnapshot(InstallOp { snapshot, hold, answer }))?;
-    let has_replaced_log = installed.into_answer().await.unwrap_or(Err(SnapshotWriteError::Closed.into()))?;
+    let has_replaced_log = shared.answer(installed).await??;
     Ok(StoredSnapshot { id, bytes, has_replaced_log })
 }

@@ -97,14 +97,6 @@ struct CleaningLane {
     due: Duration,
 }
 
-impl Drop for CleaningLane {
-    fn drop(&mut self) {
-        // Callers that still wait get an answer.
-        self.shared.cleaning.queue().close();
-        drop(self.shared.cleaning.queue().with(|(), waiting| std::mem::take(waiting)));
-    }
-}
-
 impl CleaningLane {
     fn clean_later(&mut self) {
         let every = Duration::from_millis(self.shared.config.clean_every_ms);
@@ -159,7 +151,7 @@ impl CleaningLane {
             self.verify(id).await?;
             let (answer, moved) = oneshot();
             self.shared.log_queue.push(LogOp::MoveStart(MoveStartOp { id, answer }))?;
-            self.left = match moved.into_answer().await.unwrap_or(Err(DeleteError::Closed)) {
+            self.left = match self.shared.answer(moved).await? {
                 // A follower has begun to fetch an older snapshot since `expired` looked.
                 Err(DeleteError::Fetched { .. }) if before.is_none() => Removed::default(),
                 moved => moved?,
@@ -248,9 +240,9 @@ impl CleaningLane {
             Ok::<_, SnapshotError>(())
         };
         // Closing the log must not wait until a large snapshot is read.
-        let (mut read, mut closed) = (pin!(read), pin!(self.shared.contents.closed()));
+        let (mut read, mut closed) = (pin!(read), pin!(self.shared.ending.reason()));
         poll_fn(|context| match closed.as_mut().poll(context) {
-            Poll::Ready(_) => Poll::Ready(Err(DeleteError::Closed)),
+            Poll::Ready(closed) => Poll::Ready(Err(closed.into())),
             Poll::Pending => read.as_mut().poll(context).map_err(DeleteError::Snapshot),
         })
         .await?;

@@ -46,15 +46,6 @@ struct ReadLane {
     ahead: ReadAhead,
 }
 
-impl Drop for ReadLane {
-    fn drop(&mut self) {
-        // Callers that still wait get an answer.
-        self.shared.read_queue.close();
-        let left = self.shared.read_queue.with(|(), waiting| std::mem::take(waiting));
-        drop(left);
-    }
-}
-
 impl ReadLane {
     fn planned_bytes(&self, wanted: Wanted) -> usize {
         let placed = self.shared.contents.with(|contents| contents.place(wanted.from));

@@ -20,7 +20,6 @@ use std::sync::Arc;
 
 /// Serves the queue until it is closed and empty.
 pub(crate) async fn run(shared: Arc<Shared>, disk: Arc<dyn Disk>) {
-    let _end = EndOfLane(&shared);
     let (shared, files) = (&*shared, &OpenFiles::new(disk, 1));
     let mut ops = VecDeque::new();
     while shared.snapshots.serve_queue().take(&mut ops).await {
@@ -42,18 +41,6 @@ pub(crate) async fn run(shared: Arc<Shared>, disk: Arc<dyn Disk>) {
         serve_all(&*shared.rt, &mut ops, |op| op.len, serve).await;
         // An open file would keep the space of a deleted snapshot.
         files.retain(|file| shared.snapshots.is_listed(*file));
-    }
-}
-
-/// When the lane ends, also after a panic, the operations that still wait are dropped, so that their callers get an
-/// answer.
-struct EndOfLane<'a>(&'a Shared);
-
-impl Drop for EndOfLane<'_> {
-    fn drop(&mut self) {
-        let queue = self.0.snapshots.serve_queue();
-        queue.close();
-        drop(queue.with(|(), waiting| std::mem::take(waiting)));
     }
 }
 

@@ -18,6 +18,7 @@ use crate::lane::shared::snapshots::FileId;
 use crate::lane::shared::state::Shared;
 use crate::sync::blocking::block_on;
 use crate::sync::channel::{Dropped, Receiver, Sender, channel};
+use crate::sync::ending::Ending;
 use crate::values::ids::SnapshotId;
 use crate::values::snapshot::fault::{SnapshotError, SnapshotFault};
 use crate::values::snapshot::head::{Quorums, SnapshotHead};
@@ -71,12 +72,8 @@ impl SnapshotReader {
         let (sender, items) = channel(BATCHES_AHEAD);
         let path = checkpoint_path(dir, id);
         let lane_path = path.clone();
-        rt.spawn_busy_lane(
-            "kraftlog-snapshot-read",
-            dir,
-            Box::new(move |disk| Box::pin(async move { lane(&*disk, lane_path, len, sender).await })),
-        )?;
-        let mut stream = Stream { items, ended: None };
+        shared.spawn_reader(async move |disk| lane(&*disk, lane_path, len, sender).await)?;
+        let mut stream = Stream { items, ending: Arc::clone(&shared.ending), ended: None };
         let invalid = |fault| SnapshotError::Invalid { path, fault };
         let Some(first) = stream.next().await? else {
             return Err(invalid(SnapshotFault::NoHeader { len }));
@@ -171,6 +168,7 @@ impl fmt::Debug for SnapshotReader {
 /// The batches from the lane.
 struct Stream {
     items: Receiver<Item>,
+    ending: Arc<Ending>,
     ended: Option<Result<SnapshotSummary, SnapshotError>>,
 }
 
@@ -183,7 +181,7 @@ impl Stream {
             Some(Item::Batch(batch)) => return Ok(Some(batch)),
             Some(Item::End(summary)) => Ok(summary),
             Some(Item::Failed(error)) => Err(error),
-            None => Err(SnapshotError::Closed),
+            None => Err(self.ending.reason().await.into()),
         };
         self.ended = Some(ended.clone());
         ended.map(|_| None)

@@ -3,7 +3,7 @@
 use crate::bootstrap::HistoryError;
 use crate::log::replay::ReplayError;
 use crate::node::LearnError;
-use crate::values::error::{ErrorKind, io_kind};
+use crate::values::error::{ErrorKind, QueueClosed, io_kind};
 use crate::values::ids::SnapshotId;
 use crate::values::snapshot::write_error::SnapshotWriteError;
 use kraftlog_io::IoError;
@@ -44,7 +44,7 @@ pub enum LoadError {
     /// The log is closed.
     #[error("the log is closed")]
     Closed,
-    /// A thread of the loader has panicked.
+    /// The runtime has dropped the loader. A panic fences the log instead, and is a [`ReplayError::Fenced`].
     #[error("a thread of the loader ended unexpectedly; start a new loader")]
     LaneGone,
 }
@@ -67,5 +67,11 @@ impl LoadError {
 impl From<ReplayError> for LoadError {
     fn from(error: ReplayError) -> LoadError {
         if matches!(error, ReplayError::Closed) { LoadError::Closed } else { LoadError::Replay(error) }
+    }
+}
+
+impl From<QueueClosed> for LoadError {
+    fn from(closed: QueueClosed) -> LoadError {
+        ReplayError::from(closed).into()
     }
 }

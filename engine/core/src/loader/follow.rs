@@ -9,11 +9,12 @@ use super::published::Published;
 use super::snapshots;
 use super::state::State;
 use crate::contents::observed::Observed;
+use crate::lane::shared::lifetime::guarded;
 use crate::log::handle::MetadataLog;
 use crate::log::replay::{Replay, Replayed};
 use crate::node::{IdentityFiles, LearnedClusterId};
 use crate::values::conflict::ReplayConflict;
-use crate::values::error::ErrorKind;
+use crate::values::error::{ErrorKind, QueueClosed};
 use crate::values::ids::{Epoch, Offset};
 use crate::values::target::target;
 use futures_util::future::{Either, select};
@@ -23,6 +24,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub(super) const LANE: &str = "kraftlog-loader";
 /// The pause after a step that found no space, no file handle, or no thread.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 const CHECK_EVERY: Duration = Duration::from_secs(10);
@@ -37,19 +39,30 @@ pub(super) struct LoaderLane {
 impl LoaderLane {
     /// Publishes images until an error, the close of the log, or the end of `wanted`.
     pub(super) async fn run(self, wanted: impl Future) {
+        // After a panic, the log must have the cause before `self` is dropped.
+        guarded(Arc::downgrade(self.log.shared()), LANE, Box::pin(self.serve(wanted)), ()).await;
+    }
+
+    async fn serve(&self, wanted: impl Future) {
         // This wait ends with the log, also during a pause or a long load.
         let closed = self.log.shared().contents.closed();
         let (wanted, closed, timer) = (pin!(wanted), pin!(closed), pin!(self.watch_the_time()));
         let losses = pin!(snapshots::replace_lost(&self.log, &self.published));
-        let error =
-            match select(select(select(wanted, closed), select(timer, losses)), pin!(self.follow())).await {
-                Either::Left(_) => LoadError::Closed,
-                Either::Right((Err(error), _)) => error,
-            };
+        let beside = select(select(wanted, closed), select(timer, losses));
+
+        let error = match select(beside, pin!(self.follow())).await {
+            Either::Left(_) => self.fence_after_panic().unwrap_or(LoadError::Closed),
+            Either::Right((Err(error), _)) => error,
+        };
         if !matches!(error, LoadError::Closed) {
             tracing::error!(target: target!(), %error, "the loader has stopped, and writes no more snapshots");
         }
         self.published.change(|published| published.ended = Some(error));
+    }
+
+    fn fence_after_panic(&self) -> Option<LoadError> {
+        let closed = self.log.shared().check_open().err();
+        closed.filter(|closed| matches!(closed, QueueClosed::AfterPanic(_))).map(LoadError::from)
     }
 
     /// After a record that does not fit, the last image has all batches before it.
@@ -178,7 +191,12 @@ impl LoaderLane {
         }
         let offset = state.replayed.cluster_id_offset().unwrap_or(Offset::ZERO);
         let learned = LearnedClusterId::Record { cluster_id: id.to_owned(), offset };
-        identity.learn(&learned).await.map_err(|cause| LoadError::ClusterId(Arc::new(cause)))
+        let Err(cause) = identity.learn(&learned).await else { return Ok(()) };
+
+        if let Some(panic) = identity.panic.get() {
+            self.log.shared().end_after_panic(panic.clone());
+        }
+        Err(self.fence_after_panic().unwrap_or_else(|| LoadError::ClusterId(Arc::new(cause))))
     }
 
     fn publish(&self, state: &State) {
@@ -210,6 +228,7 @@ impl LoaderLane {
 /// After a panic, no reader waits for ever.
 impl Drop for LoaderLane {
     fn drop(&mut self) {
-        self.published.change(|published| _ = published.ended.get_or_insert(LoadError::LaneGone));
+        let error = self.fence_after_panic().unwrap_or(LoadError::LaneGone);
+        self.published.change(|published| _ = published.ended.get_or_insert(error));
     }
 }

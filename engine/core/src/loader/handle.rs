@@ -1,7 +1,7 @@
 //! What a program calls to start a loader and to get its images.
 
 use super::error::LoadError;
-use super::follow::LoaderLane;
+use super::follow::{LANE, LoaderLane};
 use super::published::Published;
 use super::snapshots::{self, id_of};
 use super::status::LoaderStatus;
@@ -79,7 +79,7 @@ impl Loader {
     pub async fn caught_up(&self) -> Result<Image, LoadError> {
         let (told, stopped) = (self.log.shared().contents.wait(|_| self.goal()), self.wait(|_| false));
         let goal = match select(pin!(told), pin!(stopped)).await {
-            Either::Left((goal, _)) => goal.ok_or(LoadError::Closed)?,
+            Either::Left((goal, _)) => self.log.shared().ending.explain(goal).await?,
             Either::Right((stopped, _)) => return stopped.map(|published| published.image),
         };
         Ok(self.wait(|published| published.replayed.end() >= goal).await?.image)
@@ -146,7 +146,7 @@ impl Loader {
                 image.snapshot_records()?;
             }
             if let Some(written) = snapshots::begin(&self.log, &self.published, &image) {
-                return written.into_answer().await.unwrap_or(Err(LoadError::LaneGone));
+                return self.log.shared().answer(written).await?;
             }
         }
     }
@@ -170,7 +170,7 @@ impl Loader {
         let published = Arc::new(Observed::new(Published::default()));
         let lane = LoaderLane { log: log.clone(), identity, published: Arc::clone(&published) };
         let (wanted, is_dropped) = oneshot();
-        log.shared().spawn_lane("kraftlog-loader", |_, _| lane.run(is_dropped.into_answer()))?;
+        log.shared().spawn_lane(LANE, |_, _| lane.run(is_dropped.into_answer()))?;
         Ok(Loader { log: log.clone(), published, seen: Offset::ZERO, _wanted: Arc::new(wanted) })
     }
 

@@ -13,7 +13,7 @@ use crate::values::ids::{Offset, SnapshotId};
 use crate::values::snapshot::fault::SnapshotError;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_image::{BatchPacker, PackedBatch, SnapshotLoader};
-use kraftlog_io::{Disk, File, IoError, IoErrorKind, OpenHow, Rt};
+use kraftlog_io::{Disk, File, IoErrorKind, OpenHow, Rt};
 use std::num::NonZeroUsize;
 use std::ops::ControlFlow;
 use std::path::PathBuf;
@@ -55,7 +55,10 @@ pub(super) async fn load(
         wanted: Arc::downgrade(&wanted),
     };
     let answer = job.spawn(async |job, disk| job.lead(disk).await)?;
-    let loaded = answer.into_answer().await.unwrap_or(Err(SnapshotError::Closed));
+    let loaded = match shared.answer(answer).await? {
+        Err(SnapshotError::Closed) => return Err(shared.ending.reason().await.into()),
+        loaded => loaded,
+    };
     loaded.map_err(|error| {
         snapshots.read_failed(file, &error);
         match error {
@@ -71,13 +74,10 @@ impl Job {
     fn spawn<T: Send + 'static>(
         &self,
         lane: impl AsyncFnOnce(&Job, &dyn Disk) -> T + Send + 'static,
-    ) -> Result<Receiver<T>, IoError> {
+    ) -> Result<Receiver<T>, SnapshotError> {
         let (job, (answer, answered)) = (self.clone(), oneshot());
-        self.rt.spawn_busy_lane(
-            "kraftlog-snapshot-read",
-            &self.dir,
-            Box::new(move |disk| Box::pin(async move { answer.send(lane(&job, &*disk).await) })),
-        )?;
+        let shared = self.shared.upgrade().ok_or(SnapshotError::Closed)?;
+        shared.spawn_reader(async move |disk| answer.send(lane(&job, &*disk).await))?;
         Ok(answered)
     }
 

@@ -351,7 +351,13 @@ impl MetadataLog {
 
     fn ticket(&self, appended: Appended, receiver: Receiver<Outcome>) -> Ticket {
         let shared = self.shared();
-        Ticket { appended, answer: receiver, rt: Arc::clone(&shared.rt), log: shared.contents.identity() }
+        Ticket {
+            appended,
+            answer: receiver,
+            ending: Arc::clone(&shared.ending),
+            rt: Arc::clone(&shared.rt),
+            log: shared.contents.identity(),
+        }
     }
 
     /// The step in which batches get their offsets and are queued.
@@ -413,8 +419,8 @@ impl MetadataLog {
 struct Refused<E>(E);
 
 impl<E: From<AppendError>> From<crate::values::error::QueueClosed> for Refused<E> {
-    fn from(_: crate::values::error::QueueClosed) -> Refused<E> {
-        Refused(AppendError::Closed.into())
+    fn from(closed: crate::values::error::QueueClosed) -> Refused<E> {
+        Refused(AppendError::from(closed).into())
     }
 }
 

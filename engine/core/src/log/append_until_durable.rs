@@ -8,7 +8,10 @@ use crate::lane::shared::failure::Failed;
 use crate::log::append::{AsLeader, Queued, place_as_leader};
 use crate::log::handle::MetadataLog;
 use crate::log::leader_batch::LeaderBatch;
+use crate::sync::Mutex;
 use crate::values::outcome::append::{AppendError, Appended};
+use futures_util::FutureExt;
+use std::panic::AssertUnwindSafe;
 
 impl MetadataLog {
     /// As [`append_and_wait`](MetadataLog::append_and_wait), for a task of a simulated machine, where no thread can block.
@@ -40,9 +43,17 @@ impl MetadataLog {
         match queued {
             Queued::Ticket(ticket) => ticket.durable().await,
             Queued::Borrowed(mut lane) => {
-                let (answer, has_more) = lane.get().serve_borrower().await;
-                lane.give_back(has_more);
-                answer.map_err(Failed::deliver)
+                match AssertUnwindSafe(lane.get().serve_borrower()).catch_unwind().await {
+                    Ok((answer, has_more)) => {
+                        lane.give_back(has_more);
+                        answer.map_err(Failed::deliver)
+                    }
+                    Err(panic) => {
+                        lane.get().borrowers_panic = Some(Mutex::new(panic));
+                        lane.give_back(true);
+                        Err(self.shared().ending.reason().await.into())
+                    }
+                }
             }
         }
     }

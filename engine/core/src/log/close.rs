@@ -17,7 +17,7 @@ impl MetadataLog {
     pub async fn flush(&self) -> Result<(), WaitError> {
         let (answer, flushed) = oneshot();
         self.shared().log_queue.push(LogOp::Flush { answer })?;
-        Ok(flushed.into_answer().await.ok_or(WaitError::Closed)??)
+        Ok(self.shared().answer(flushed).await??)
     }
 
     /// As [`flush`](MetadataLog::flush), blocking this thread.
@@ -49,11 +49,14 @@ impl MetadataLog {
         if let Some(lease) = self.shared().lease.upgrade() {
             lease.drains();
         }
-        self.shared().log_queue.push_last(LogOp::Close { answer })?;
-        let closed = closed.into_answer().await.unwrap_or(Err(CloseError::Closed));
+        let closed = match self.shared().log_queue.push_last(LogOp::Close { answer }) {
+            Ok(()) => self.shared().answer(closed).await,
+            Err(refused) => Err(refused),
+        };
+
         // The lanes hold the lock of the directory.
         self.shared().running.ended().await;
-        closed
+        closed?
     }
 
     /// As [`close`](MetadataLog::close), blocking this thread.

@@ -72,6 +72,6 @@ impl MetadataLog {
         start_cleaning(self.shared())?;
         let (answer, cleaned) = oneshot();
         cleaning.queue().push(CleanOp { before, answer })?;
-        cleaned.into_answer().await.unwrap_or(Err(DeleteError::Closed))
+        self.shared().answer(cleaned).await?
     }
 }

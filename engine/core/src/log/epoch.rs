@@ -120,7 +120,7 @@ impl MetadataLog {
             let op = BeginEpochOp { epoch, last, led, turn: order.turn, answer };
             Ok::<_, QueueClosed>((LogOp::BeginEpoch(op), ()))
         })?;
-        begun.into_answer().await.unwrap_or(Err(EpochError::Closed))
+        self.shared().answer(begun).await?
     }
 
     /// As [`initialize_leader_epoch`](MetadataLog::initialize_leader_epoch), blocking this thread.

@@ -231,7 +231,7 @@ impl MetadataLog {
             (false, Some(fenced)) => Some(Err(Fenced::clone(fenced))),
             (false, None) => None,
         });
-        Ok(waited.await.ok_or(WaitError::Closed)??)
+        Ok(shared.ending.explain(waited.await).await??)
     }
 
     /// Newest leader epoch of the log, or of the snapshot that it starts with; 0 if there is neither.

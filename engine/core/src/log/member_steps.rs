@@ -67,7 +67,7 @@ impl MetadataLog {
     pub(crate) async fn mark_new_voter(&self, mark: NewVoterMark) -> Result<(), QuorumWriteError> {
         let (answer, stored) = oneshot();
         self.shared().log_queue.push(LogOp::MarkNewVoter { mark, answer })?;
-        stored.into_answer().await.unwrap_or(Err(QuorumWriteError::Closed))
+        self.shared().answer(stored).await?
     }
 
     /// Queues a small durable write, whose age shows a disk that hangs. A closed log ignores this.

@@ -1,7 +1,10 @@
 //! Opening a log: takes the directory, starts the log lane, and waits for its report.
 
 use crate::files::dir::{LogLease, MetadataDir};
+use crate::lane::cleaning_lane::start_cleaning_if_needed;
+use crate::lane::log_lane::run::EndOfLog;
 use crate::lane::log_lane::start::start;
+use crate::lane::shared::lifetime::guarded;
 use crate::log::handle::MetadataLog;
 use crate::sync::blocking::block_on;
 use crate::sync::oneshot::{Sender, oneshot};
@@ -11,6 +14,8 @@ use crate::values::outcome::open_report::OpenReport;
 use kraftlog_io::Disk;
 use kraftlog_io::rt::LocalFuture;
 use std::sync::{Arc, Weak};
+
+const LANE: &str = "kraftlog-log";
 
 impl MetadataLog {
     /// Opens the metadata log of a locked directory, and recovers it from any earlier crash. Creates it if there is none.
@@ -41,7 +46,7 @@ impl MetadataLog {
         let (answer, opened) = oneshot();
         let lane_dir = dir.path().to_path_buf();
         rt.spawn_busy_lane(
-            "kraftlog-log",
+            LANE,
             &lane_dir,
             Box::new(move |disk| recover_and_serve(disk, dir, lease, config, answer)),
         )?;
@@ -94,14 +99,18 @@ fn recover_and_serve(
         drop(dir);
         match opened {
             Ok((log, report, lane)) => {
-                let running = lane.shared.running.enter();
-                // If the caller does not wait any more, the handle is dropped here, and the lane ends.
-                answer.send(Ok((log, report)));
-                let serving = Arc::clone(&lane.shared.rt).run_as_task(Box::pin(lane.run()));
-                serving.await;
-                drop(disk);
-                drop(lease);
-                drop(running);
+                let shared = Arc::clone(&lane.shared);
+                let weak = Arc::downgrade(&shared);
+                // Dropped in this order: `close` waits until no lane runs, and then the directory is free.
+                let held = (EndOfLog(Arc::clone(&shared)), disk, lease, shared.running.enter());
+
+                let serving = async move {
+                    start_cleaning_if_needed(&shared);
+                    // If the caller does not wait any more, the handle is dropped here, and the lane ends.
+                    answer.send(Ok((log, report)));
+                    shared.rt.run_as_task(Box::pin(lane.run())).await;
+                };
+                guarded(weak, LANE, Box::pin(serving), held).await;
             }
             Err(error) => {
                 // The caller may try again at once.

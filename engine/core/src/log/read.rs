@@ -60,7 +60,7 @@ impl MetadataLog {
         let called = shared.rt.monotonic();
         let (answer, read) = oneshot();
         shared.read_queue.push(ReadOp { wanted, answer })?;
-        let read = read.into_answer().await.unwrap_or(Err(ReadError::Closed));
+        let read = shared.answer(read).await?;
         shared.metrics.read_latency.record(shared.rt.monotonic().saturating_sub(called));
         if read.as_ref().is_err_and(ReadError::is_damage) {
             // The caller may end the process as soon as it has the error.

@@ -43,7 +43,7 @@ impl MetadataLog {
             VerifiedSnapshot { id, bytes: reader.len(), head: reader.head().clone(), received: None };
         let (answer, installed) = oneshot();
         shared.log_queue.push(LogOp::InstallSnapshot(InstallOp { snapshot, hold: Some(hold), answer }))?;
-        let installed = installed.into_answer().await.unwrap_or(Err(SnapshotWriteError::Closed.into()));
+        let installed = shared.answer(installed).await?;
         installed.map(|replaced| replaced || begins_there()).map_err(|error| match error {
             SnapshotReceiveError::IsLeader { epoch } => TruncateError::IsLeader { epoch },
             SnapshotReceiveError::Committed { id, committed } => {

@@ -19,7 +19,7 @@ use crate::lane::snapshot_reader::SnapshotReader;
 use crate::log::handle::MetadataLog;
 use crate::recover::choose_snapshot::{LogExtent, Truncation, choose};
 use crate::sync::blocking::block_on;
-use crate::values::error::{ErrorKind, Fenced};
+use crate::values::error::{ErrorKind, Fenced, QueueClosed};
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::outcome::read::{Isolation, ReadError};
 use crate::values::snapshot::fault::{SnapshotError, SnapshotFault};
@@ -190,6 +190,12 @@ impl ReplayError {
     }
 }
 
+impl From<QueueClosed> for ReplayError {
+    fn from(closed: QueueClosed) -> ReplayError {
+        closed.fenced_or(ReplayError::Closed)
+    }
+}
+
 enum State {
     /// Nothing is chosen yet.
     Begin,
@@ -253,7 +259,7 @@ impl Replay {
     /// If the future is dropped, nothing is lost.
     pub async fn next(&mut self) -> Result<Replayed, ReplayError> {
         loop {
-            self.log.shared().check_open().map_err(|_| ReplayError::Closed)?;
+            self.log.shared().check_open()?;
             let step = match &mut self.state {
                 State::Begin => self.begin().await?,
                 State::Snapshot(_) => Some(self.snapshot_step().await?),
@@ -504,7 +510,8 @@ impl Replay {
             (has_moved || shared.fenced().is_some()).then_some(())
         };
         let next_commit = Offset(before.high_watermark.0.saturating_add(1));
-        shared.contents.wait_from(next_commit, changed).await.ok_or(ReplayError::Closed).map(|()| None)
+        shared.ending.explain(shared.contents.wait_from(next_commit, changed).await).await?;
+        Ok(None)
     }
 
     /// The id of a snapshot of everything below `end`.

@@ -3,6 +3,7 @@
 use crate::contents::observed::{Identity, Watch};
 use crate::lane::shared::failure::{Failed, Outcome};
 use crate::sync::blocking::block_on;
+use crate::sync::ending::Ending;
 use crate::sync::oneshot::Receiver;
 use crate::values::outcome::append::{AppendError, Appended};
 use kraftlog_io::Rt;
@@ -20,6 +21,7 @@ use std::task::Poll;
 pub struct Ticket {
     pub(crate) appended: Appended,
     pub(crate) answer: Receiver<Outcome>,
+    pub(crate) ending: Arc<Ending>,
     pub(crate) rt: Arc<dyn Rt>,
     pub(crate) log: Identity,
 }
@@ -39,7 +41,10 @@ impl Ticket {
     /// # Cancel safety
     /// Dropping the future loses nothing; call it again. The batch may become durable anyway.
     pub async fn durable(&self) -> Result<Appended, AppendError> {
-        self.answer.get().await.ok_or(AppendError::Closed)?.map_err(Failed::deliver)
+        match self.answer.get().await {
+            Some(outcome) => outcome.map_err(Failed::deliver),
+            None => Err(self.ending.reason().await.into()),
+        }
     }
 
     /// As [`durable`](Ticket::durable), blocking this thread. To append one batch and wait for it,
@@ -80,7 +85,11 @@ impl Ticket {
             match (durable.as_mut().poll(context), has_reached) {
                 (Poll::Ready(answer), _) => Poll::Ready(answer),
                 (_, Poll::Ready(true)) => Poll::Ready(Ok(self.appended)),
-                (_, Poll::Ready(false)) => Poll::Ready(Err(AppendError::Closed)),
+                (_, Poll::Ready(false)) => Poll::Ready(Err(self
+                    .ending
+                    .get()
+                    .cloned()
+                    .map_or(AppendError::Closed, AppendError::from))),
                 (_, Poll::Pending) => Poll::Pending,
             }
         })

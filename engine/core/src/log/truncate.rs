@@ -74,6 +74,6 @@ impl MetadataLog {
             order.holds += 1;
             Ok((LogOp::Truncate(TruncateOp { to, asked, answer }), ()))
         })?;
-        truncated.into_answer().await.unwrap_or(Err(TruncateError::Closed))
+        self.shared().answer(truncated).await?
     }
 }

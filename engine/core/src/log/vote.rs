@@ -80,7 +80,7 @@ impl MetadataLog {
         // Tasks that wait for a commit learn of the end of their leadership also if the disk hangs.
         self.shared().contents.wake_all();
 
-        written.into_answer().await.unwrap_or(Err(QuorumWriteError::Closed))
+        self.shared().answer(written).await?
     }
 }
 
@@ -95,7 +95,7 @@ impl QuorumStateFile {
     pub async fn read(&self) -> Result<Option<QuorumState>, QuorumWriteError> {
         let (answer, read) = oneshot();
         self.log.shared().log_queue.push(LogOp::ReadQuorumState { answer })?;
-        read.into_answer().await.ok_or(QuorumWriteError::Closed)
+        Ok(self.log.shared().answer(read).await?)
     }
 
     /// As [`read`](QuorumStateFile::read), blocking this thread.

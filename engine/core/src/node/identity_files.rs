@@ -17,20 +17,26 @@ use super::learned::LearnedClusterId;
 use super::plan::OfflineDir;
 use super::start::{DirLocks, StartedDirs};
 use crate::files::steps::{for_all, write_meta_properties};
-use crate::sync::Mutex;
 use crate::sync::oneshot::{Receiver, oneshot};
+use crate::sync::{Mutex, OnceLock};
 use crate::values::error::fences;
 use crate::values::target::target;
+use futures_util::FutureExt;
 use kraftlog_codecs::meta_properties::MetaProperties;
 use kraftlog_io::task::UnblockDrop;
 use kraftlog_io::{DirId, Disk, IoError, Op, Rt};
+use std::panic::{AssertUnwindSafe, resume_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+
+const LANE: &str = "kraftlog-files";
 
 /// The `meta.properties` files of a started node.
 pub(crate) struct IdentityFiles {
     cluster_id: ClusterId,
     state: Mutex<State>,
+    /// Set if the lane that writes the cluster id has panicked. A loader then fences its log.
+    pub(crate) panic: OnceLock<IoError>,
     offline_at_start: Vec<OfflineDir>,
     metadata_dir: PathBuf,
     rt: Arc<dyn Rt>,
@@ -91,6 +97,7 @@ impl IdentityFiles {
         let cluster_id = last.and_then(|file| file.props.cluster_id.clone());
         Arc::new(IdentityFiles {
             cluster_id: ClusterId::new(cluster_id.as_deref()),
+            panic: OnceLock::new(),
             state: Mutex::new(State { files, cluster_id, writing: None }),
             offline_at_start: started.offline,
             metadata_dir: metadata_dir.to_path_buf(),
@@ -145,21 +152,24 @@ impl IdentityFiles {
         let (answer, done) = oneshot();
         let (files, cluster_id, source) = (Arc::clone(self), id.to_owned(), learned.to_string());
         // The lane waits for the lock of `state`, so it cannot finish before `writing` is set.
-        self.rt.spawn_lane(
-            "kraftlog-files",
-            &self.metadata_dir,
-            Box::new(move |disk| {
-                Box::pin(async move {
-                    let written = files.write_cluster_id(&*disk, &cluster_id).await;
-                    if written.is_ok() {
-                        tracing::info!(target: target!(), %cluster_id, %source, "learned the cluster id");
-                    }
-                    files.finish(&cluster_id, written.is_ok());
-                    drop(files);
-                    answer.send(written);
-                })
-            }),
-        )?;
+        let lane = async move |disk: Arc<dyn Disk>| {
+            let write = async {
+                let written = files.write_cluster_id(&*disk, &cluster_id).await;
+                if written.is_ok() {
+                    tracing::info!(target: target!(), %cluster_id, %source, "learned the cluster id");
+                }
+                files.finish(&cluster_id, written.is_ok());
+                written
+            };
+            let ended = AssertUnwindSafe(write).catch_unwind().await;
+
+            if let Err(panic) = &ended {
+                files.panic.get_or_init(|| IoError::of_panic(LANE, &files.metadata_dir, &**panic));
+            }
+            drop(files);
+            answer.send(ended.unwrap_or_else(|panic| resume_unwind(panic)));
+        };
+        self.rt.spawn_lane(LANE, &self.metadata_dir, Box::new(move |disk| Box::pin(lane(disk))))?;
         let done = Arc::new(done);
         state.cluster_id = Some(id.to_owned());
         state.writing = Some(Arc::clone(&done));

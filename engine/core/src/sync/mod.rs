@@ -6,6 +6,7 @@
 pub(crate) mod blocking;
 pub(crate) mod budget;
 pub(crate) mod channel;
+pub(crate) mod ending;
 pub(crate) mod fence;
 pub(crate) mod on_lane;
 pub(crate) mod oneshot;
@@ -41,6 +42,10 @@ mod modelled {
 
         pub(crate) fn lock(&self) -> MutexGuard<'_, T> {
             self.0.lock().expect("a panic ends the model, so nobody finds the lock poisoned")
+        }
+
+        pub(crate) fn into_inner(self) -> T {
+            self.0.into_inner().expect("a panic ends the model, so nobody finds the lock poisoned")
         }
     }
 

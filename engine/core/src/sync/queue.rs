@@ -28,7 +28,7 @@ struct Inner<T, S, L> {
     /// Set while the lane waits for several operations.
     gathering: Option<Gathering<T>>,
     lane: Holder<L>,
-    closed: bool,
+    closed: Option<QueueClosed>,
     /// The lane has something to do that is not an operation.
     nudged: bool,
     state: S,
@@ -72,7 +72,7 @@ impl<T, S, L> Queue<T, S, L> {
                 waker: None,
                 gathering: None,
                 lane: Holder::Lane,
-                closed: false,
+                closed: None,
                 nudged: false,
                 state,
             }),
@@ -86,10 +86,10 @@ impl<T, S, L> Queue<T, S, L> {
         step: impl FnOnce(&mut S) -> Result<(T, R), E>,
     ) -> Result<R, E> {
         let mut inner = self.inner.lock();
-        if inner.closed {
+        if let Some(closed) = inner.closed.clone() {
             // `step` may own the operation.
             drop(inner);
-            return Err(QueueClosed.into());
+            return Err(closed.into());
         }
         let answer = inner.push_with(step)?;
         let lane = inner.waker_of_lane();
@@ -107,10 +107,10 @@ impl<T, S, L> Queue<T, S, L> {
     pub(crate) fn push_last(&self, op: T) -> Result<(), QueueClosed> {
         let lane = {
             let mut inner = self.inner.lock();
-            if inner.closed {
-                return Err(QueueClosed);
+            if let Some(closed) = inner.closed.clone() {
+                return Err(closed);
             }
-            inner.closed = true;
+            inner.closed = Some(QueueClosed::ByProgram);
             inner.waiting.push_back(op);
             inner.waker_of_lane()
         };
@@ -146,7 +146,7 @@ impl<T, S, L> Queue<T, S, L> {
                 std::mem::swap(&mut inner.waiting, taken);
                 return Poll::Ready(true);
             }
-            if inner.closed {
+            if inner.closed.is_some() {
                 return Poll::Ready(false);
             }
             inner.waker = Some(context.waker().clone());
@@ -165,7 +165,7 @@ impl<T, S, L> Queue<T, S, L> {
     ) {
         poll_fn(|context| {
             let mut inner = self.inner.lock();
-            if inner.closed || inner.waiting.len() >= count || !inner.waiting.iter().all(may_wait) {
+            if inner.closed.is_some() || inner.waiting.len() >= count || !inner.waiting.iter().all(may_wait) {
                 return Poll::Ready(());
             }
             inner.gathering = Some(Gathering { count, may_wait, waker: context.waker().clone() });
@@ -178,9 +178,19 @@ impl<T, S, L> Queue<T, S, L> {
 
     /// Accepts no more operations. The lane still gets those that are queued, then ends.
     pub(crate) fn close(&self) {
+        self.close_for(&QueueClosed::ByProgram);
+    }
+
+    /// Drops the queued operations, and their answers with them.
+    pub(crate) fn drop_waiting(&self) {
+        drop(self.with(|_, waiting| std::mem::take(waiting)));
+    }
+
+    /// As [`close`](Queue::close). Later operations are refused with the first reason.
+    pub(crate) fn close_for(&self, reason: &QueueClosed) {
         let lane = {
             let mut inner = self.inner.lock();
-            inner.closed = true;
+            inner.closed.get_or_insert_with(|| reason.clone());
             inner.waker_of_lane()
         };
         wake(lane);
@@ -203,7 +213,7 @@ impl<T, S, L> Queue<T, S, L> {
             if let Some(lane) = lane.take() {
                 inner.lane = Holder::Queue(lane);
             }
-            let woken = match (is_over, inner.is_called(), inner.closed) {
+            let woken = match (is_over, inner.is_called(), inner.closed.is_some()) {
                 (true, ..) => Woken::TimeIsOver,
                 (_, true, _) => Woken::Called,
                 (.., true) => Woken::Closed,
@@ -239,10 +249,10 @@ impl<T, S, L> Queue<T, S, L> {
         step: impl FnOnce(&mut S, bool) -> Result<(T, R), E>,
     ) -> Result<(R, MayBorrow<'_, T, S, L>), E> {
         let mut inner = self.inner.lock();
-        if inner.closed {
+        if let Some(closed) = inner.closed.clone() {
             // `step` may own the operation.
             drop(inner);
-            return Err(QueueClosed.into());
+            return Err(closed.into());
         }
         let is_free = matches!(inner.lane, Holder::Queue(_)) && !inner.is_called();
         let answer = inner.push_with(|state| step(state, is_free))?;
@@ -274,8 +284,9 @@ impl<T, S, L> Inner<T, S, L> {
     /// The waker to call after a change, if the lane sleeps. A client that has borrowed the lane calls it later.
     fn waker_of_lane(&mut self) -> Option<Waker> {
         if let Some(Gathering { count, may_wait, .. }) = self.gathering {
-            let goes_on =
-                !self.closed && self.waiting.len() < count && self.waiting.back().is_none_or(may_wait);
+            let goes_on = self.closed.is_none()
+                && self.waiting.len() < count
+                && self.waiting.back().is_none_or(may_wait);
             return self.gathering.take_if(|_| !goes_on).map(|gathering| gathering.waker);
         }
         if matches!(self.lane, Holder::Client) { None } else { self.waker.take() }
@@ -291,7 +302,7 @@ fn wake(lane: Option<Waker>) {
 /// The lane, if it slept.
 type MayBorrow<'a, T, S, L> = Option<Borrowed<'a, T, S, L>>;
 
-/// A lane that works for a client. If it is dropped without [`give_back`](Borrowed::give_back), as after a panic, the lane ends.
+/// A lane that works for a client. If it is dropped without [`give_back`](Borrowed::give_back), the lane ends.
 pub(crate) struct Borrowed<'a, T, S, L> {
     queue: &'a Queue<T, S, L>,
     lane: Option<L>,
@@ -313,7 +324,7 @@ impl<T, S, L> Borrowed<'_, T, S, L> {
         let Some(lane) = self.lane.take() else { unreachable!("it is given back once") };
         inner.lane = Holder::Queue(lane);
         inner.nudged |= has_more;
-        let waker = if inner.is_called() || inner.closed { inner.waker.take() } else { None };
+        let waker = if inner.is_called() || inner.closed.is_some() { inner.waker.take() } else { None };
         drop(inner);
         wake(waker);
     }

@@ -29,6 +29,9 @@ pub enum ErrorKind {
 
 /// The log is fenced: a sync failed, its outcome is unknown, or another process has changed or removed its files. The first cause is
 /// kept.
+///
+/// A panic in a lane of the log or of its loader fences it, too. The cause then has the message of the panic,
+/// and the operation [`RunLane`](kraftlog_io::Op::RunLane). Such a log also refuses reads.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error(
     "the log is fenced after an error with {} and writes nothing more; remove the cause, then open it again to find out what is durable",
@@ -63,5 +66,20 @@ pub(crate) fn not_a_file() -> std::io::Error {
 }
 
 /// The queue is closed and accepts no more operations.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct QueueClosed;
+#[derive(Debug, Clone)]
+pub(crate) enum QueueClosed {
+    /// The program has closed or dropped the log, or its runtime.
+    ByProgram,
+    /// A lane has panicked.
+    AfterPanic(Fenced),
+}
+
+impl QueueClosed {
+    /// The error of a call: the fence after a panic, or else `closed`.
+    pub(crate) fn fenced_or<E: From<Fenced>>(self, closed: E) -> E {
+        match self {
+            QueueClosed::ByProgram => closed,
+            QueueClosed::AfterPanic(fenced) => fenced.into(),
+        }
+    }
+}

@@ -1,5 +1,6 @@
 //! The faults of a disk that last until its node stops.
 
+use crate::support::wrapped::inject_panic;
 use kraftlog_io::{Op, Rt};
 use std::future::pending;
 use std::sync::Arc;
@@ -21,10 +22,7 @@ impl DiskFault {
             DiskFault::Hangs => pending().await,
             DiskFault::SyncsHang if op == Op::Sync => pending().await,
             DiskFault::SyncsTake(time, rt) if matches!(op, Op::Sync | Op::SyncDir) => rt.sleep(*time).await,
-            // Unlike `panic!`, this prints nothing.
-            DiskFault::PanicsAfter(calls) if calls.fetch_sub(1, Ordering::Relaxed) == 0 => {
-                std::panic::resume_unwind(Box::new("a planted panic"))
-            }
+            DiskFault::PanicsAfter(calls) if calls.fetch_sub(1, Ordering::Relaxed) == 0 => inject_panic(),
             _ => {}
         }
     }

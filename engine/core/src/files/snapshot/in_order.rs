@@ -152,7 +152,7 @@ impl<S, T> InOrder<S, T> {
         let mut queue = self.queue.lock();
         match queue.stopped.take() {
             Some(stopped) => stopped?,
-            // A lane has panicked with a batch. That is logged, and its readers see it as a close.
+            // A lane has panicked with a batch. That ends the log, which has the cause.
             None if queue.joined < self.outline.found.ends.len() => return Err(SnapshotError::Closed),
             None => self.outline.end.clone()?,
         }

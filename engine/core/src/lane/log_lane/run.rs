@@ -9,10 +9,12 @@
 use crate::contents::log::Contents;
 use crate::lane::shared::failure::Outcome;
 use crate::lane::shared::ops::LogOp;
-use crate::lane::shared::state::LogLane;
+use crate::lane::shared::state::{LogLane, Shared};
 use crate::sync::queue::Woken;
+use crate::values::error::QueueClosed;
 use crate::values::target::target;
 use kraftlog_io::task::{move_to_helper, move_to_task};
+use std::panic::resume_unwind;
 use std::sync::Arc;
 
 impl LogLane {
@@ -27,13 +29,17 @@ impl LogLane {
             let end = lane.begin_pause(&mut pause);
             let Some((awake, woken)) = shared.log_queue.sleep(lane, end).await else { return };
             lane = awake;
+            if let Some(panic) = lane.borrowers_panic.take() {
+                resume_unwind(panic.into_inner());
+            }
+
             match woken {
                 Woken::Called => {}
                 Woken::TimeIsOver => lane.end_pause(&mut pause).await,
                 Woken::Closed => {
                     move_to_helper().await;
                     if let Err(error) = lane.close().await {
-                        tracing::warn!(target: target!(), %error, "the log was dropped and could not be closed cleanly; the next open scans it");
+                        tracing::warn!(target: target!(), %error, "the log could not be closed cleanly; the next open scans it");
                     }
                     return;
                 }
@@ -163,13 +169,14 @@ impl LogLane {
     }
 }
 
-/// When the lane ends, also after a panic, queued operations are dropped, and their answers with them. So no caller
-/// waits for ever.
-impl Drop for LogLane {
+/// After the log lane, the other lanes end, too. Its queued operations are dropped, and their answers
+/// with them. So no caller waits for ever.
+pub(crate) struct EndOfLog(pub(crate) Arc<Shared>);
+
+impl Drop for EndOfLog {
     fn drop(&mut self) {
-        self.shared.metrics.writes.rest();
-        self.shared.close_queues();
-        let left = self.shared.log_queue.with(|_, waiting| std::mem::take(waiting));
-        drop(left);
+        self.0.metrics.writes.rest();
+        self.0.close_queues(&QueueClosed::ByProgram);
+        self.0.log_queue.drop_waiting();
     }
 }

@@ -1,4 +1,4 @@
-//! The first work of the log lane: it recovers the directory, makes the shared state, and starts the other lanes.
+//! The first work of the log lane: it recovers the directory, makes the shared state, and starts the read lane.
 
 use crate::contents::epochs::EpochCache;
 use crate::contents::log::{Contents, Recovered};
@@ -7,7 +7,6 @@ use crate::contents::state::STATE_FILE;
 use crate::contents::vote::{OwnId, RecordedVote};
 use crate::files::active_segment::ActiveSegment;
 use crate::files::dir::{LogLease, MetadataDir};
-use crate::lane::cleaning_lane::start_cleaning_if_needed;
 use crate::lane::pace::FastestCommit;
 use crate::lane::patience::Patience;
 use crate::lane::read_lane;
@@ -23,6 +22,7 @@ use crate::recover::run::{Recovery, offered, part_dir, recover};
 use crate::recover::voters::control_history;
 use crate::sync::OnceLock;
 use crate::sync::budget::Budget;
+use crate::sync::ending::Ending;
 use crate::sync::fence::Fence;
 use crate::sync::queue::Queue;
 use crate::values::config::{LogConfig, Role};
@@ -97,13 +97,14 @@ pub(crate) async fn start(
     let ends = shared.contents.view();
     (report.start, report.end, report.segments) = (ends.start, ends.end, bases.len());
     Span::current().record("start", ends.start.0).record("end", ends.end.0);
-    shared.rt.spawn_busy_lane("kraftlog-read", &shared.part_dir, shared.counted(read_lane::run))?;
-    start_cleaning_if_needed(&shared);
     if report.is_quiet() {
         tracing::info!(target: target!(), "{report}");
     } else {
         tracing::warn!(target: target!(), "{report}");
     }
+
+    // This comes last, because nothing would end that lane after a failure or a panic here.
+    shared.spawn_busy_lane("kraftlog-read", read_lane::run)?;
     Ok((report, lane))
 }
 
@@ -133,6 +134,7 @@ fn shared(
         contents,
         metrics: Arc::new(Metrics::new(dir.backend().clone(), Arc::clone(dir.rt()))),
         fence,
+        ending: Arc::new(Ending::new()),
         conflict: OnceLock::new(),
         running: Arc::default(),
         lease: Arc::downgrade(lease),
@@ -166,6 +168,7 @@ fn lane(
         patience: Patience::default(),
         looked_at: None,
         borrowers_answer: None,
+        borrowers_panic: None,
         is_in_pause: false,
         shared: Arc::clone(shared),
     }

@@ -5,6 +5,7 @@
 pub(crate) mod begun;
 pub(crate) mod cleaning;
 pub(crate) mod failure;
+pub(crate) mod lifetime;
 pub(crate) mod ops;
 pub(crate) mod order;
 pub(crate) mod received;

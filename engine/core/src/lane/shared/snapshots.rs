@@ -92,12 +92,6 @@ impl Snapshots {
         start_once(&self.serve_started, spawn)
     }
 
-    /// Refuses new operations. The lanes still do those in the queues.
-    pub(crate) fn close_queues(&self) {
-        self.bulk_queue.close();
-        self.serve_queue.close();
-    }
-
     /// Lets the lane that serves followers close a removed file.
     pub(crate) fn nudge_serving(&self) {
         self.serve_queue.nudge();

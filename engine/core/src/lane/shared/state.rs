@@ -19,18 +19,20 @@ use crate::lane::shared::ops::{LogOp, ReadOp};
 use crate::lane::shared::order::Order;
 use crate::lane::shared::snapshots::Snapshots;
 use crate::metrics::Metrics;
-use crate::sync::OnceLock;
 use crate::sync::budget::Budget;
+use crate::sync::ending::Ending;
 use crate::sync::fence::Fence;
+use crate::sync::oneshot::Receiver;
 use crate::sync::queue::{Borrowed, Queue};
 use crate::sync::running::Running;
+use crate::sync::{Mutex, OnceLock};
 use crate::values::config::LogConfig;
 use crate::values::conflict::ReplayConflict;
 use crate::values::error::{Fenced, QueueClosed};
 use crate::values::ids::{Epoch, Offset};
-use kraftlog_io::{Disk, IoError, LaneFn, Rt};
+use kraftlog_io::{Disk, IoError, Rt};
+use std::any::Any;
 use std::collections::VecDeque;
-use std::future::Future;
 use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -54,6 +56,7 @@ pub(crate) struct Shared {
     pub(crate) fastest_commit: FastestCommit,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) fence: Arc<Fence>,
+    pub(crate) ending: Arc<Ending>,
     /// A record that the program could not apply.
     pub(crate) conflict: OnceLock<ReplayConflict>,
     pub(crate) running: Arc<Running>,
@@ -62,37 +65,6 @@ pub(crate) struct Shared {
 }
 
 impl Shared {
-    /// Starts one more lane of this log. Its queue is one of those that [`close_queues`](Shared::close_queues) closes.
-    pub(crate) fn spawn_lane<F>(
-        self: &Arc<Shared>,
-        name: &str,
-        lane: impl FnOnce(Arc<Shared>, Arc<dyn Disk>) -> F + Send + 'static,
-    ) -> Result<(), IoError>
-    where
-        F: Future<Output = ()> + 'static,
-    {
-        self.rt.spawn_lane(name, &self.part_dir, self.counted(lane))
-    }
-
-    /// A lane that holds the directory, and for whose end `close` waits.
-    pub(crate) fn counted<F>(
-        self: &Arc<Shared>,
-        lane: impl FnOnce(Arc<Shared>, Arc<dyn Disk>) -> F + Send + 'static,
-    ) -> LaneFn
-    where
-        F: Future<Output = ()> + 'static,
-    {
-        let (shared, running, lease) = (Arc::clone(self), self.running.enter(), self.lease.upgrade());
-        Box::new(move |disk| {
-            Box::pin(async move {
-                lane(shared, disk).await;
-                // In this order: `close` waits until no lane runs, and then the directory is free.
-                drop(lease);
-                drop(running);
-            })
-        })
-    }
-
     /// Nothing more is written after `cause`, or after an earlier one, which is returned. Wakes all tasks that wait.
     pub(crate) fn fence(&self, cause: IoError) -> Fenced {
         let fenced = self.fence.raise(cause);
@@ -112,7 +84,12 @@ impl Shared {
 
     /// Refuses a call after the close, if no queue does that. The directory may belong to another log by now.
     pub(crate) fn check_open(&self) -> Result<(), QueueClosed> {
-        if self.contents.is_closed() { Err(QueueClosed) } else { Ok(()) }
+        self.ending.get().map_or(Ok(()), |closed| Err(closed.clone()))
+    }
+
+    /// Waits for the answer of a lane, or for the reason why there is none.
+    pub(crate) async fn answer<T>(&self, receiver: Receiver<T>) -> Result<T, QueueClosed> {
+        self.ending.explain(receiver.into_answer().await).await
     }
 
     /// Lanes that only read close the files that were removed.
@@ -124,16 +101,6 @@ impl Shared {
     /// Accepts no more operations. The log lane finishes what is queued, closes the log, and then ends the other lanes.
     pub(crate) fn close_log(&self) {
         self.log_queue.close();
-    }
-
-    /// For the log lane at its end: no lane accepts more operations. Queued ones are still done.
-    pub(crate) fn close_queues(&self) {
-        self.log_queue.close();
-        self.read_queue.close();
-        self.snapshots.close_queues();
-        self.cleaning.queue().close();
-        self.contents.close();
-        self.budget.close();
     }
 }
 
@@ -162,6 +129,8 @@ pub(crate) struct LogLane {
     pub(crate) looked_at: Option<Duration>,
     /// The outcome of the append of the client that has borrowed the lane.
     pub(crate) borrowers_answer: Option<Outcome>,
+    /// A panic while a client had borrowed the lane. Its own task ends with that. The lock is for `Sync`.
+    pub(crate) borrowers_panic: Option<Mutex<Box<dyn Any + Send>>>,
     /// The lane sleeps only until the end of a pause, and then looks for missing zeros.
     pub(crate) is_in_pause: bool,
 }

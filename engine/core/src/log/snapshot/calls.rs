@@ -131,7 +131,7 @@ impl MetadataLog {
     /// If the future is dropped, the lane ends.
     pub async fn open_snapshot(&self, id: SnapshotId) -> Result<SnapshotReader, SnapshotError> {
         let shared = self.shared();
-        shared.check_open().map_err(|_| SnapshotError::Closed)?;
+        shared.check_open()?;
         let len = shared.snapshots.len_of(id).ok_or(SnapshotError::Unknown { id })?;
         match SnapshotReader::open(shared, id, len).await {
             Err(SnapshotError::Io(cause)) if cause.kind() == IoErrorKind::NotFound => {
@@ -170,7 +170,7 @@ impl MetadataLog {
         bytes_max: usize,
     ) -> Result<SnapshotBytes, SnapshotError> {
         let shared = self.shared();
-        shared.check_open().map_err(|_| SnapshotError::Closed)?;
+        shared.check_open()?;
         if id == SnapshotId::ZERO {
             return Err(SnapshotError::Unknown { id });
         }
@@ -183,8 +183,8 @@ impl MetadataLog {
         let (answer, read) = oneshot();
         let want = bytes_max.min(ANSWER_BYTES_MAX).min(usize::try_from(len - position).unwrap_or(usize::MAX));
         let op = ServeOp { id, position, len: want, answer };
-        shared.snapshots.serve_queue().push(op).map_err(|_| SnapshotError::Closed)?;
-        let bytes = read.into_answer().await.unwrap_or(Err(SnapshotError::Closed))?;
+        shared.snapshots.serve_queue().push(op)?;
+        let bytes = shared.answer(read).await??;
         Ok(SnapshotBytes { id, len, position, bytes })
     }
 

@@ -242,7 +242,7 @@ impl SnapshotReceiver {
         let store = BulkOp::Store { writer: self.writer, leader: self.leader, hold, answer };
         shared.snapshots.bulk_queue().push(store)?;
         self.is_handed_over = true;
-        stored.into_answer().await.unwrap_or(Err(SnapshotWriteError::Closed.into()))
+        shared.answer(stored).await?
     }
 
     /// As [`finish`](Self::finish), blocking this thread.
@@ -305,7 +305,7 @@ impl SnapshotReceiver {
     /// Waits until the lane has done everything.
     async fn wait(&mut self) -> Result<(), SnapshotWriteError> {
         let Some(written) = &self.written else { return Ok(()) };
-        let answer = written.get().await.unwrap_or(Err(SnapshotWriteError::Closed));
+        let answer = self.log.shared().ending.explain(written.get().await).await?;
         if answer.is_ok() {
             self.written = None;
         }

@@ -59,6 +59,7 @@ impl MetadataLog {
                     return Err(SnapshotWriteError::Io(cause));
                 }
                 Err(SnapshotError::Closed) => return Err(SnapshotWriteError::Closed),
+                Err(SnapshotError::Fenced(fenced)) => return Err(fenced.into()),
                 // A damaged or lost snapshot must not prevent the one that replaces it.
                 Err(_) => unusable.push(earlier),
             }

@@ -206,7 +206,7 @@ impl SnapshotWriter {
         let (answer, frozen) = oneshot();
         let freeze = BulkOp::Freeze { writer: self.writer, answer };
         self.log.shared().snapshots.bulk_queue().push(freeze)?;
-        let frozen = frozen.into_answer().await.unwrap_or(Err(SnapshotWriteError::Closed));
+        let frozen = self.log.shared().answer(frozen).await?;
         let SnapshotSummary { bytes, records, .. } = frozen?;
         *self.log.shared().snapshots.essentials().lock() =
             self.content.map(|content| (self.id, content.written));
@@ -251,7 +251,7 @@ impl SnapshotWriter {
     /// Waits until the lane has written everything.
     async fn wait(&mut self) -> Result<(), SnapshotWriteError> {
         let Some(written) = &self.written else { return Ok(()) };
-        let answer = written.get().await.unwrap_or(Err(SnapshotWriteError::Closed));
+        let answer = self.log.shared().ending.explain(written.get().await).await?;
         self.written = None;
         self.failed = answer.err();
         self.check_usable()

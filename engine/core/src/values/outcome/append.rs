@@ -238,7 +238,7 @@ impl AppendError {
 }
 
 impl From<QueueClosed> for AppendError {
-    fn from(_: QueueClosed) -> AppendError {
-        AppendError::Closed
+    fn from(closed: QueueClosed) -> AppendError {
+        closed.fenced_or(AppendError::Closed)
     }
 }

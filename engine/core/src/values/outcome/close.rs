@@ -45,8 +45,8 @@ impl CloseError {
 }
 
 impl From<QueueClosed> for CloseError {
-    fn from(_: QueueClosed) -> CloseError {
-        CloseError::Closed
+    fn from(closed: QueueClosed) -> CloseError {
+        closed.fenced_or(CloseError::Closed)
     }
 }
 
@@ -70,7 +70,7 @@ impl WaitError {
 }
 
 impl From<QueueClosed> for WaitError {
-    fn from(_: QueueClosed) -> WaitError {
-        WaitError::Closed
+    fn from(closed: QueueClosed) -> WaitError {
+        closed.fenced_or(WaitError::Closed)
     }
 }

@@ -82,8 +82,8 @@ fn io_text(cause: &IoError) -> &'static str {
 }
 
 impl From<QueueClosed> for DeleteError {
-    fn from(_: QueueClosed) -> DeleteError {
-        DeleteError::Closed
+    fn from(closed: QueueClosed) -> DeleteError {
+        closed.fenced_or(DeleteError::Closed)
     }
 }
 

@@ -92,8 +92,8 @@ impl EpochError {
 }
 
 impl From<QueueClosed> for EpochError {
-    fn from(_: QueueClosed) -> EpochError {
-        EpochError::Closed
+    fn from(closed: QueueClosed) -> EpochError {
+        closed.fenced_or(EpochError::Closed)
     }
 }
 

@@ -1,6 +1,6 @@
 //! The answer to a read.
 
-use crate::values::error::{ErrorKind, QueueClosed, io_kind};
+use crate::values::error::{ErrorKind, Fenced, QueueClosed, io_kind};
 use crate::values::ids::{Epoch, Offset};
 use bytes::Bytes;
 use kraftlog_codecs::batch::{Batches, Record};
@@ -107,6 +107,9 @@ pub enum ReadError {
     /// The log is closed.
     #[error("the log is closed")]
     Closed,
+    /// A lane of the log has panicked. After any other fence, the log can still be read.
+    #[error(transparent)]
+    Fenced(#[from] Fenced),
 }
 
 impl ReadError {
@@ -116,7 +119,7 @@ impl ReadError {
             ReadError::OutOfRange { .. } => ErrorKind::Invalid,
             ReadError::CorruptBatch { .. } | ReadError::WrongEpoch { .. } => ErrorKind::Corrupt,
             ReadError::Io(cause) => io_kind(cause),
-            ReadError::Closed => ErrorKind::Fenced,
+            ReadError::Closed | ReadError::Fenced(_) => ErrorKind::Fenced,
         }
     }
 
@@ -127,8 +130,8 @@ impl ReadError {
 }
 
 impl From<QueueClosed> for ReadError {
-    fn from(_: QueueClosed) -> ReadError {
-        ReadError::Closed
+    fn from(closed: QueueClosed) -> ReadError {
+        closed.fenced_or(ReadError::Closed)
     }
 }
 

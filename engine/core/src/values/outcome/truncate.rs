@@ -75,7 +75,7 @@ impl TruncateError {
 }
 
 impl From<QueueClosed> for TruncateError {
-    fn from(_: QueueClosed) -> TruncateError {
-        TruncateError::Closed
+    fn from(closed: QueueClosed) -> TruncateError {
+        closed.fenced_or(TruncateError::Closed)
     }
 }

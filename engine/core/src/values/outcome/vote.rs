@@ -150,7 +150,7 @@ impl QuorumWriteError {
 }
 
 impl From<QueueClosed> for QuorumWriteError {
-    fn from(_: QueueClosed) -> QuorumWriteError {
-        QuorumWriteError::Closed
+    fn from(closed: QueueClosed) -> QuorumWriteError {
+        closed.fenced_or(QuorumWriteError::Closed)
     }
 }

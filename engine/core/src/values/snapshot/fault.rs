@@ -1,6 +1,6 @@
 //! What can be wrong with a snapshot file, and the errors of reading one.
 
-use crate::values::error::{ErrorKind, io_kind};
+use crate::values::error::{ErrorKind, Fenced, QueueClosed, io_kind};
 use crate::values::ids::SnapshotId;
 use kraftlog_codecs::batch::BATCH_BYTES_MAX;
 use kraftlog_codecs::error::DecodeError;
@@ -167,6 +167,9 @@ pub enum SnapshotError {
     /// The log was closed.
     #[error("the log was closed while the snapshot was read")]
     Closed,
+    /// A lane of the log has panicked. After any other fence, the log can still be read.
+    #[error(transparent)]
+    Fenced(#[from] Fenced),
 }
 
 impl SnapshotError {
@@ -176,7 +179,13 @@ impl SnapshotError {
             SnapshotError::Io(cause) => io_kind(cause),
             SnapshotError::Unknown { .. } | SnapshotError::PositionOutOfRange { .. } => ErrorKind::Invalid,
             SnapshotError::Invalid { fault, .. } => fault.kind(),
-            SnapshotError::Closed => ErrorKind::Fenced,
+            SnapshotError::Closed | SnapshotError::Fenced(_) => ErrorKind::Fenced,
         }
+    }
+}
+
+impl From<QueueClosed> for SnapshotError {
+    fn from(closed: QueueClosed) -> SnapshotError {
+        closed.fenced_or(SnapshotError::Closed)
     }
 }

@@ -187,8 +187,8 @@ impl SnapshotWriteError {
 }
 
 impl From<QueueClosed> for SnapshotWriteError {
-    fn from(_: QueueClosed) -> SnapshotWriteError {
-        SnapshotWriteError::Closed
+    fn from(closed: QueueClosed) -> SnapshotWriteError {
+        closed.fenced_or(SnapshotWriteError::Closed)
     }
 }
 
