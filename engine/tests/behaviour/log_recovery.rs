@@ -271,7 +271,7 @@ on_every_backend! {
         place.put_segment(5_000_000_000, &case("log-big-offset.hex"));
         let error = place.refused();
         assert!(chain(&error).contains("5000000000"), "{}", chain(&error));
-        assert_eq!(error.kind(), ErrorKind::Refused);
+        assert_eq!(error.kind(), ErrorKind::Corrupt);
         place.write(&place.part().join("00000000005000000000-0000000002.checkpoint"), case("fx-snapshot-4-2.hex"));
         let (log, _) = place.open();
         assert_eq!((log.start_offset(), log.end_offset()), (Offset(5_000_000_000), Offset(5_000_000_003)));
@@ -283,7 +283,7 @@ on_every_backend! {
         place.put_segment(0, &batch(0, 1, 2));
         place.write(&place.part().join("00000000000000000004-0000000002.checkpoint"), case("fx-snapshot-4-2.hex"));
         let before = place.everything();
-        assert_eq!(place.refused().kind(), ErrorKind::Refused);
+        assert_eq!(place.refused().kind(), ErrorKind::Corrupt);
         assert_eq!(place.everything(), before);
         place.write(&place.part().join("00000000000000000002.snapshot"), b"\0\x01\x48\x67\x4b\xc7\0\0\0\0");
         let (log, report) = place.open();

@@ -1,10 +1,11 @@
 //! Voters and kraft.version after the newest snapshot was lost, in a log that still has all records.
+//! And the refusal of a log that has not.
 
 use crate::log_state_file::edit_state;
 use crate::support::follower::{follow, id};
-use crate::support::{NO_OP, Place, append_from_leader, voters, voters_batch};
-use kraftlog::{Offset, Scanned};
-use std::path::PathBuf;
+use crate::support::{NO_OP, Place, append_from_leader, batch, voters, voters_batch};
+use kraftlog::{ErrorKind, Offset, OpenError, Scanned};
+use std::path::{Path, PathBuf};
 
 /// A closed log with voter 2 from offset 6 on, voter 3 from offset 10 on, and snapshots that end at 4 and 15. Returns the
 /// path of the newer one.
@@ -45,6 +46,32 @@ fn assert_complete_history(place: &Place) {
 }
 
 on_every_backend! {
+    fn lost_or_damaged_files_are_corrupt_and_the_error_has_a_path_and_advice(place: &Place) {
+        let check = |damage: &dyn Fn(&Place, &Path)| {
+            let place = place.another();
+            let newest = lived(&place);
+            for name in place.names(&place.part()).iter().filter(|name| !name.ends_with(".checkpoint")) {
+                place.remove(&place.part().join(name));
+            }
+            damage(&place, &newest);
+
+            let error = place.refused();
+            assert!(matches!(error, OpenError::Snapshot(_)), "{error}");
+            assert_eq!(error.kind(), ErrorKind::Corrupt, "{error}");
+            for part in ["__cluster_metadata-0", "kraftlog repair"] {
+                assert!(error.to_string().contains(part), "{error}");
+            }
+        };
+
+        // The records before the snapshot are lost, or those after it, or the snapshot is damaged.
+        check(&|_, _| {});
+        check(&|place, _| place.put_segment(30, &batch(30, 1, 1)));
+        check(&|place, newest| {
+            place.put_segment(15, &batch(15, 1, 1));
+            place.truncate(newest, 10);
+        });
+    }
+
     // An operator removed a snapshot, and the node started with the voters of an older one.
     fn the_voters_stay_when_the_newest_snapshot_is_removed_after_a_restart(place: &Place) {
         let newest = lived(place);

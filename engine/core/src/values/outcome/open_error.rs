@@ -379,7 +379,14 @@ impl OpenError {
         match self {
             OpenError::Config(_) => ErrorKind::Invalid,
             OpenError::AlreadyOpen { .. } | OpenError::LockLost { .. } => ErrorKind::Locked,
-            OpenError::CorruptBatch { .. }
+            // The file is intact, so there is nothing to repair.
+            OpenError::Snapshot(SnapshotRefusal::SnapshotInvalid { fault, .. })
+                if fault.is_not_understood() =>
+            {
+                ErrorKind::Refused
+            }
+            OpenError::Snapshot(_)
+            | OpenError::CorruptBatch { .. }
             | OpenError::MisplacedBatch { .. }
             | OpenError::EpochGoesDown { .. }
             | OpenError::WrongEpoch { .. }
@@ -389,8 +396,7 @@ impl OpenError {
             | OpenError::OtherBatch { .. }
             | OpenError::QuorumStateInvalid { .. }
             | OpenError::PartitionMetadataInvalid { .. } => ErrorKind::Corrupt,
-            OpenError::Snapshot(_)
-            | OpenError::MigrationUnfinished { .. }
+            OpenError::MigrationUnfinished { .. }
             | OpenError::RestoreInterrupted { .. }
             | OpenError::ClusterIdMismatch { .. }
             | OpenError::NodeIdMismatch { .. }

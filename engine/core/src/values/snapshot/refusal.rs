@@ -2,6 +2,10 @@
 
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::snapshot::fault::SnapshotFault;
+use kraftlog_codecs::names::METADATA_PARTITION_DIR as PART_DIR;
+
+const REPAIR: &str = "take what is missing from a copy or from another voter with \
+    `kraftlog repair --from COPY`, or fetch everything again; `kraftlog verify` shows how";
 
 /// Why the log must not start. The directory must not be changed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -9,7 +13,7 @@ use crate::values::snapshot::fault::SnapshotFault;
 pub enum SnapshotRefusal {
     /// The log starts above offset 0, and no usable snapshot contains the state before it.
     #[error(
-        "log starts at {log_start}, and no snapshot ends between this offset and the log end {log_end} (newest usable: {}{}); restore the snapshot, or fetch everything again",
+        "log starts at {log_start}, and no snapshot in {PART_DIR} ends between this offset and the log end {log_end} (newest usable: {}{}); {REPAIR}",
         newest.map_or("none".to_owned(), |id| id.to_string()),
         deleted.map_or(String::new(), |id| format!("; {id} exists, but is marked as deleted"))
     )]
@@ -25,8 +29,8 @@ pub enum SnapshotRefusal {
     },
     /// A snapshot cannot be used, and the log does not contain all of its records.
     #[error(
-        "cannot use snapshot {id}, and the log from {log_start} to {log_end} does not contain the same records; {}",
-        if fault.is_not_understood() { "keep the file, which is intact" } else { "restore the snapshot from a good copy, or fetch it again" }
+        "cannot use snapshot {PART_DIR}/{id}.checkpoint, and the log from {log_start} to {log_end} does not contain the same records; {}",
+        if fault.is_not_understood() { "keep the file, which is intact" } else { REPAIR }
     )]
     SnapshotInvalid {
         /// The snapshot.
@@ -41,7 +45,7 @@ pub enum SnapshotRefusal {
     },
     /// The newest snapshot ends above the log end: the log has lost its last records.
     #[error(
-        "log ends at {log_end} in epoch {last_epoch}, before the end of snapshot {id}: its last records are lost; restore them, or fetch everything again"
+        "log ends at {log_end} in epoch {last_epoch}, before the end of snapshot {PART_DIR}/{id}.checkpoint: its last records are lost; {REPAIR}"
     )]
     LostTail {
         /// The snapshot.
