@@ -50,8 +50,9 @@ impl ThreadRt {
         Ok((Arc::new(rt), report))
     }
 
-    /// As [`open`](ThreadRt::open), but the log lane becomes a task of `executor`. Unless `choice` is `Portable`, it appends through
-    /// the ring of that executor, if there is one. The report says which way it takes.
+    /// As [`open`](ThreadRt::open), but the log lane becomes a task of `executor`. With `Uring`, it appends
+    /// through the ring of that executor, if there is one, and otherwise through a helper thread. The report
+    /// says which way it takes.
     ///
     /// # Errors
     /// Those of [`open`](ThreadRt::open).

@@ -54,11 +54,6 @@ impl MetadataLog {
         self.wait(|_| self.shared().log_queue.with(|order, _| order.holds == 0)).await
     }
 
-    /// True if the open has found no segment, not even the empty one of a node without records.
-    pub(crate) fn was_created(&self) -> bool {
-        self.shared().log_queue.with(|order, _| order.was_created)
-    }
-
     pub(crate) fn new_voter_mark(&self) -> Option<Forgotten> {
         self.shared().log_queue.with(|order, _| order.new_voter_mark)
     }

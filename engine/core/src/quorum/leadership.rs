@@ -194,7 +194,9 @@ impl Leadership {
 
         // The activation may wait for a read, and no client can append until then.
         let is_activating = self.inner.activation.try_lock().is_none();
-        if is_activating && self.member().metrics().writes.running().is_none() {
+        let ends = term.log.ends();
+        let is_idle = ends.high_watermark == ends.end && term.log.metrics().oldest_write_age().is_zero();
+        if is_activating && is_idle {
             term.log.probe_disk();
         }
         Ok(())

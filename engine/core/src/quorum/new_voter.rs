@@ -48,15 +48,11 @@ impl Member {
     /// To be called at the start.
     pub(super) async fn mark_what_was_lost(&self) -> Result<(), QuorumWriteError> {
         let (log, report) = (self.log(), self.open_report());
-        let is_among_others = self.may_vote() && !self.is_only_voter();
 
         // Version 0.1.3 writes the mark for the votes also after a format.
-        let is_marked_and_empty = log.new_voter_mark().is_some() && report.end == Offset::ZERO;
-        let has_only_its_vote = is_among_others && report.vote_without_log.is_some() && log.was_created();
-
-        if is_marked_and_empty || has_only_its_vote {
+        if log.new_voter_mark().is_some() && report.end == Offset::ZERO {
             log.mark_new_voter(NewVoterMark::Set(Forgotten::Records)).await?;
-        } else if is_among_others && report.outdated_vote.is_some() {
+        } else if report.outdated_vote.is_some() && self.may_vote() && !self.is_only_voter() {
             log.mark_new_voter(NewVoterMark::Set(Forgotten::Votes)).await?;
         }
         Ok(())

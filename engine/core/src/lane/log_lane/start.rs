@@ -152,7 +152,6 @@ fn lane(
     shared.log_queue.with(|order, _| {
         order.set_recorded(found.quorum.as_ref());
         order.new_voter_mark = found.new_voter_mark();
-        order.was_created = found.segments.is_empty();
     });
     LogLane {
         disk: Arc::clone(disk),

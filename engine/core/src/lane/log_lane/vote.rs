@@ -46,8 +46,15 @@ impl LogLane {
         }
 
         if let Some(state) = state {
-            self.replace_vote(&state).await?;
-            if matches!(op.change, VoteChange::Follow(_)) {
+            // During one slow write, each answer and announcement of the leader queues the same change.
+            let follows = matches!(op.change, VoteChange::Follow(_));
+            if follows && self.vote.state() == Some(&state) {
+                self.fence_if_other_vote().await.map_err(|cause| self.vote_failed(cause))?;
+            } else {
+                self.replace_vote(&state).await?;
+            }
+
+            if follows {
                 self.vote.note_other_leader();
             }
             if state.leader_id.is_some_and(|leader| Some(NodeId(leader)) != self.shared.config.node_id) {

@@ -30,8 +30,6 @@ pub(crate) struct Order {
     pub(crate) recording: VecDeque<Epoch>,
     /// The content of the [file of a new voter](crate::contents::vote::NEW_VOTER_FILE).
     pub(crate) new_voter_mark: Option<Forgotten>,
-    /// The open has found no segment.
-    pub(crate) was_created: bool,
     /// Number of operations that keep appends out: truncations that are queued or run, and snapshots that are about to replace
     /// the log.
     pub(crate) holds: usize,
@@ -54,7 +52,6 @@ impl Order {
             recorded: None,
             recording: VecDeque::new(),
             new_voter_mark: None,
-            was_created: false,
             holds: 0,
             turn: 0,
             small_batches: SmallBatches::default(),
