@@ -1,6 +1,6 @@
 //! `.ci/long --guards` maps paths to areas, and an area chooses its parts.
 
-use std::path::{Path, PathBuf};
+use crate::repository::root;
 use std::process::{Command, Output};
 
 #[test]
@@ -42,10 +42,6 @@ fn the_areas_together_have_all_parts() {
 
     let of_backup = long(&["--guards", "backup/src"]);
     assert!(of_backup.contains("\ns3 ") && !of_backup.contains("\ncrash "), "{of_backup}");
-}
-
-fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
 }
 
 fn run(args: &[&str]) -> Output {

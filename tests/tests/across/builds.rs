@@ -1,9 +1,9 @@
 //! What Cargo's commands build at the root of the repository. The tests read Cargo's plans, and build nothing.
 //! `cargo run` cannot print its plan, so they use that of `cargo build`.
 
+use crate::repository::root;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 use std::process::Command;
 
 const ENGINE: [&str; 5] = ["kraftlog", "kraftlog_core", "kraftlog_io", "kraftlog_image", "kraftlog_codecs"];
@@ -65,7 +65,7 @@ impl Plan {
             .args(["--offline", "--unit-graph", "-Zunstable-options"])
             // No stable option prints a plan.
             .env("RUSTC_BOOTSTRAP", "1")
-            .current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(".."))
+            .current_dir(root())
             .output()
             .expect("cargo starts");
 

@@ -1,8 +1,9 @@
 //! Which crate may depend on which, read from `cargo metadata`; and whether the documents follow the files.
 
+use crate::repository::{files, root};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 /// The crates of this workspace on which each one may depend, without dev-dependencies.
@@ -76,12 +77,15 @@ fn crates_of_the_workspace_depend_only_on_the_allowed_ones() {
 /// What crates share is a dependency. A file that another package includes is compiled again there, with other imports.
 #[test]
 fn no_package_includes_a_module_of_another_one() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").canonicalize().expect("the repository");
+    let root = root().canonicalize().expect("the repository");
     let package_of =
         |path: &Path| path.ancestors().find(|dir| dir.join("Cargo.toml").exists()).map(Path::to_owned);
     let mut count = 0;
 
-    for file in rust_files(&root) {
+    // Earlier releases compile the programs among the fixtures.
+    let fixtures = root.join("tests/fixtures");
+
+    for file in files(&root, ".rs").into_iter().filter(|file| !file.starts_with(&fixtures)) {
         let text = std::fs::read_to_string(&file).expect("a source file");
         for name in
             text.lines().filter_map(|line| line.trim().strip_prefix("#[path = \"")?.strip_suffix("\"]"))
@@ -92,24 +96,6 @@ fn no_package_includes_a_module_of_another_one() {
         }
     }
     assert!(count > 0, "no attribute was found");
-}
-
-/// Without the programs among the fixtures, which earlier releases compile.
-fn rust_files(dir: &Path) -> Vec<PathBuf> {
-    let mut files = Vec::new();
-
-    for entry in std::fs::read_dir(dir).expect("a folder") {
-        let entry = entry.expect("an entry");
-        let name = entry.file_name().to_string_lossy().into_owned();
-        let is_dir = entry.file_type().expect("a type").is_dir();
-
-        if is_dir && !name.starts_with('.') && name != "target" && name != "fixtures" {
-            files.extend(rust_files(&entry.path()));
-        } else if name.ends_with(".rs") {
-            files.push(entry.path());
-        }
-    }
-    files
 }
 
 /// The text after `KEY = ` in a TOML file.
@@ -142,7 +128,7 @@ fn codecs_do_no_io_and_io_does_not_depend_on_kafka() {
 /// Files that were renamed or removed must not stay in the documents.
 #[test]
 fn the_documents_name_only_files_that_exist() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let root = root();
     let documents = [
         "README.md",
         "ARCHITECTURE.md",

@@ -1,11 +1,11 @@
 //! Each link in a Markdown file leads to a file of this repository, and to a heading that this file has.
 
-use std::path::{Path, PathBuf};
+use crate::repository::{files, root};
+use std::path::Path;
 
 #[test]
 fn links_lead_to_files_and_headings_that_exist() {
-    let mut pages = Vec::new();
-    find_pages(&Path::new(env!("CARGO_MANIFEST_DIR")).join(".."), &mut pages);
+    let pages = files(&root(), ".md");
     assert!(pages.iter().any(|page| !links(page).is_empty()), "no link was found");
 
     let mut broken = Vec::new();
@@ -18,19 +18,6 @@ fn links_lead_to_files_and_headings_that_exist() {
     }
 
     assert!(broken.is_empty(), "{broken:#?}");
-}
-
-fn find_pages(dir: &Path, pages: &mut Vec<PathBuf>) {
-    for entry in std::fs::read_dir(dir).expect("the folder can be listed") {
-        let entry = entry.expect("the folder can be listed");
-        let name = entry.file_name().to_string_lossy().into_owned();
-
-        if name.ends_with(".md") {
-            pages.push(entry.path());
-        } else if entry.path().is_dir() && name != "target" && !name.starts_with('.') {
-            find_pages(&entry.path(), pages);
-        }
-    }
 }
 
 /// The lines outside of code blocks.

@@ -17,3 +17,4 @@ mod links;
 #[cfg(target_os = "linux")]
 mod long_queue;
 mod not_run;
+mod repository;
