@@ -1,6 +1,6 @@
 //! The runtime of clients that are tasks, on the calling thread.
 
-use kraftlog_io::LocalExecutor;
+use kraftlog_io::{BackendChoice, LocalExecutor};
 use tokio::task::{LocalSet, spawn_local};
 
 /// Creates a runtime, if this machine can have it.
@@ -32,10 +32,10 @@ impl Runtime {
     fn tokio_uring() -> Option<Runtime> {
         #[cfg(all(target_os = "linux", target_env = "gnu"))]
         {
-            use kraftlog_io::{BackendChoice, ThreadRt};
+            use kraftlog_io::ThreadRt;
 
             let runtime = Runtime::Uring(tokio_uring::Runtime::new(&tokio_uring::builder()).ok()?);
-            let choice = BackendChoice::from_env_or(BackendChoice::Auto).ok()?;
+            let choice = BackendChoice::from_env_or(runtime.choice()).ok()?;
             let (_, report) =
                 runtime.block_on(ThreadRt::open_on(&runtime.executor(), ".".as_ref(), choice)).ok()?;
             if report.backend == "uring" {
@@ -51,6 +51,15 @@ impl Runtime {
             Runtime::Tokio(tasks, runtime) => tasks.block_on(runtime, future),
             #[cfg(all(target_os = "linux", target_env = "gnu"))]
             Runtime::Uring(runtime) => runtime.block_on(future),
+        }
+    }
+
+    /// The back end for a log whose lane runs here. Only `Uring` uses the ring of the runtime.
+    pub fn choice(&self) -> BackendChoice {
+        match self {
+            Runtime::Tokio(..) => BackendChoice::Auto,
+            #[cfg(all(target_os = "linux", target_env = "gnu"))]
+            Runtime::Uring(_) => BackendChoice::Uring,
         }
     }
 

@@ -70,10 +70,8 @@ impl Subject {
 
     /// Gives `work` a new log in the empty directory `path`, whose lane is a task of `runtime`. Then it closes the log.
     pub fn with_task<T>(runtime: &Runtime, path: &Path, work: impl FnOnce(&Subject) -> T) -> T {
-        let dir = must(
-            runtime.block_on(MetadataDir::open_on(&runtime.executor(), path, BackendChoice::Auto)),
-            path,
-        );
+        let dir =
+            must(runtime.block_on(MetadataDir::open_on(&runtime.executor(), path, runtime.choice())), path);
         let (log, _report) = must(runtime.block_on(MetadataLog::open(dir, LogConfig::default())), path);
         let subject = Subject { path: path.to_path_buf(), epoch: Epoch(1), log };
         must(runtime.block_on(subject.log.initialize_leader_epoch(subject.epoch)), path);

@@ -1,4 +1,7 @@
 //! A log that appends as a task of tokio-uring, through the ring of that runtime.
+//!
+//! There, an append waits behind the program's other file calls. With `BackendChoice::Auto`, a helper thread
+//! writes instead. With each choice, `tokio_uring::start` panics if io_uring is not available.
 
 type Result = std::result::Result<(), Box<dyn std::error::Error>>;
 
@@ -10,9 +13,9 @@ fn main() -> Result {
 
     let temporary = tempfile::tempdir()?;
     tokio_uring::start(async {
-        // For a `Node`, put the executor into its `StartOptions`.
+        // For a `Node`, put the executor and the choice into its `StartOptions`.
         let executor = LocalExecutor::tokio_uring();
-        let dir = MetadataDir::open_on(&executor, temporary.path(), BackendChoice::Auto).await?;
+        let dir = MetadataDir::open_on(&executor, temporary.path(), BackendChoice::Uring).await?;
         let (log, report) = MetadataLog::open(dir, LogConfig::default()).await?;
         println!("back end: {}", report.backend);
 

@@ -61,12 +61,13 @@ impl<F: FnMut()> Drop for Buffer<F> {
 }
 
 async fn open_rt() -> Result<Arc<dyn Rt>, String> {
-    open_on(&LocalExecutor::tokio_uring(), BackendChoice::Auto).await
+    open_on(&LocalExecutor::tokio_uring(), BackendChoice::Uring).await
 }
 
-/// Without a ring, the error is the report.
+/// Without a ring, the error says why.
 async fn open_on(executor: &LocalExecutor, choice: BackendChoice) -> Result<Arc<dyn Rt>, String> {
-    let (rt, report) = ThreadRt::open_on(executor, Path::new("."), choice).await.unwrap();
+    let (rt, report) =
+        ThreadRt::open_on(executor, Path::new("."), choice).await.map_err(|error| error.to_string())?;
     if report.backend == "uring" { Ok(rt) } else { Err(report.to_string()) }
 }
 
@@ -90,7 +91,7 @@ async fn begin_write_on(
 ) -> mpsc::Receiver<Event> {
     let (events, happened) = mpsc::channel();
     let (tell, submitted) = futures_channel::oneshot::channel();
-    let (rt, path) = (open_on(executor, BackendChoice::Auto).await.unwrap(), path.to_owned());
+    let (rt, path) = (open_on(executor, BackendChoice::Uring).await.unwrap(), path.to_owned());
 
     let (own_rt, at_end, at_free) = (Arc::clone(&rt), events.clone(), events.clone());
     let lane: LaneFn = Box::new(move |disk| {
@@ -112,7 +113,7 @@ async fn begin_write_on(
         })
     });
 
-    rt.spawn_lane("test", Path::new("."), lane).unwrap();
+    rt.spawn_busy_lane("test", Path::new("."), lane).unwrap();
     submitted.await.unwrap();
     happened
 }
@@ -239,7 +240,7 @@ fn nothing_waits_for_ever_for_a_runtime_that_does_not_run() {
         let Some(runtime) = runtime() else { return };
         let executor = runtime.block_on(async { LocalExecutor::tokio_uring() });
         let opening = std::thread::spawn(move || {
-            kraftlog_io::rt::block_on(open_on(&executor, BackendChoice::Auto)).err()
+            kraftlog_io::rt::block_on(open_on(&executor, BackendChoice::Uring)).err()
         });
         assert!(opening.join().unwrap().unwrap().contains("did not run"));
     };
@@ -300,7 +301,7 @@ fn a_task_that_outlives_its_runtime_with_a_write_in_flight_does_not_panic() {
             matches!(events[..], [Event::BufferFreed(_), Event::Answered(_), Event::Ended]),
             "{events:?}"
         );
-        open_on(&executor, BackendChoice::Auto).await.expect("a panic has ended the task");
+        open_on(&executor, BackendChoice::Uring).await.expect("a panic has ended the task");
     }));
 }
 

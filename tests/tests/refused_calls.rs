@@ -232,9 +232,13 @@ fn a_task_whose_ring_takes_no_more_entries_fences_its_log_and_keeps_the_director
 #[cfg(target_env = "gnu")]
 fn append_in_a_refused_ring() {
     let dir = tempfile::tempdir().unwrap();
+    if let Err(error) = ThreadRt::open(dir.path(), BackendChoice::Uring) {
+        return kraftlog_not_run::not_run!("{error}");
+    }
+
     let program = async {
         let executor = kraftlog_io::LocalExecutor::tokio_uring();
-        let opened = MetadataDir::open_on(&executor, dir.path(), BackendChoice::Auto).await.unwrap();
+        let opened = MetadataDir::open_on(&executor, dir.path(), BackendChoice::Uring).await.unwrap();
         let (log, report) = MetadataLog::open(opened, LogConfig::default()).await.unwrap();
         if report.backend.backend != "uring" {
             return kraftlog_not_run::not_run!("{}", report.backend);

@@ -18,7 +18,7 @@ mod work;
 use anyhow::{Context, Result, ensure};
 use clap::Parser;
 use config::{Config, Options};
-use kraftlog::io::LocalExecutor;
+use kraftlog::io::{BackendChoice, BackendReport, LocalExecutor};
 use kraftlog::node::{Node, StartOptions};
 use kraftlog::quorum::Member;
 use signal_hook::consts::{SIGINT, SIGTERM};
@@ -44,9 +44,15 @@ async fn run_node(config: Config) -> Result<()> {
         .await
         .with_context(|| format!("cannot listen on '{}'; check host and port", config.listen_address))?;
 
-    // The log appends as a task of this runtime, through its ring.
+    // The log appends as a task of this runtime, through its ring. That suits a program without other file
+    // calls, behind which an append would wait.
     let mut start = StartOptions::default();
     start.executor = Some(LocalExecutor::tokio_uring());
+    // A sandbox can allow the runtime, and deny what `Uring` needs. A helper thread then writes.
+    if BackendReport::expected(".".as_ref(), BackendChoice::Uring).is_ok() {
+        start.backend = BackendChoice::Uring;
+    }
+
     let node = Node::start_with(config.node.clone(), start).await?;
     let member = Member::open(&node, node.log_config()).await?;
     println!("listens on {}; back end: {}", config.listen_address, member.open_report().backend);

@@ -18,8 +18,7 @@ impl Way {
     pub fn choice(self) -> BackendChoice {
         match self {
             Way::Portable | Way::TaskHelper => BackendChoice::Portable,
-            Way::Uring => BackendChoice::Uring,
-            Way::TaskUring => BackendChoice::Auto,
+            Way::Uring | Way::TaskUring => BackendChoice::Uring,
         }
     }
 
