@@ -19,8 +19,8 @@ pub const BACKEND_ENV: &str = "KRAFTLOG_IO";
 /// The name of an empty file that an earlier release can leave in a directory after a crash. Nothing reads it.
 pub const PROBE_FILE: &str = "kraftlog.probe";
 
-/// The back end of lanes on threads. A [task](crate::LocalExecutor) appends through the ring of its runtime if it has one, unless the
-/// choice is `Portable`.
+/// The back end of lanes on threads. A [task](crate::LocalExecutor) appends through the ring of its runtime
+/// only with `Uring`, and otherwise through a helper thread.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub enum BackendChoice {
     /// The faster way for each kind of work: io_uring for syncs and reads that wait for the disk [`together`](crate::together()),

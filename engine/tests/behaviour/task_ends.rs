@@ -4,7 +4,7 @@ use crate::support::{Place, Way, append, batch, big_batch, broker_config, chain,
 use futures_util::FutureExt;
 use kraftlog::node::{Node, StartOptions};
 use kraftlog::{AppendError, Epoch, Isolation, LogConfig, MetadataDir, MetadataLog, Offset};
-use kraftlog_io::{LocalExecutor, ThreadRt};
+use kraftlog_io::{BackendChoice, LocalExecutor, ThreadRt};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::pin;
 use std::sync::{Arc, mpsc};
@@ -14,14 +14,25 @@ use std::time::Duration;
 use tokio::task::{LocalSet, spawn_blocking, spawn_local, yield_now};
 
 async fn leader(way: Way, executor: &LocalExecutor, place: &Place) -> MetadataLog {
-    let (rt, report) = ThreadRt::open_on(executor, place.path(), way.choice()).await.unwrap();
+    let (log, report) = leader_with(way.choice(), executor, place).await;
+
+    let words = if way == Way::TaskUring { "through the ring" } else { "through a helper thread" };
+    assert!(report.contains(words), "{report}");
+    log
+}
+
+/// With the report about its back end.
+async fn leader_with(
+    choice: BackendChoice,
+    executor: &LocalExecutor,
+    place: &Place,
+) -> (MetadataLog, String) {
+    let (rt, report) = ThreadRt::open_on(executor, place.path(), choice).await.unwrap();
     let dir = MetadataDir::with_rt(place.path(), rt, report).await.unwrap();
     let (log, report) = MetadataLog::open(dir, LogConfig::default()).await.unwrap();
 
-    let words = if way == Way::TaskUring { "through the ring" } else { "through a helper thread" };
-    assert!(report.backend.to_string().contains(words), "{}", report.backend);
     log.initialize_leader_epoch(Epoch(1)).await.unwrap();
-    log
+    (log, report.backend.to_string())
 }
 
 async fn commit_and_close(log: MetadataLog) {
@@ -246,6 +257,41 @@ fn tasks_that_move_from_tokio_uring_to_another_runtime_continue_with_the_helper(
 
     let log = tokio_uring::start(tasks.run_until(open));
     tasks.block_on(&tokio::runtime::Builder::new_current_thread().build().unwrap(), commit_and_close(log));
+}
+
+/// With `auto`, an append got no answer while the program's own calls waited for another disk.
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+#[test]
+fn auto_commits_while_the_program_blocks_each_worker_of_tokio_uring() {
+    /// Linux gives a ring no more workers for files than it has entries.
+    const ENTRIES: u32 = 4;
+
+    if !Way::TaskUring.is_available() {
+        return;
+    }
+    let (place, other) = (Place::new(Way::Portable), tempfile::tempdir().unwrap());
+    let fifo = other.path().join("fifo");
+    assert!(std::process::Command::new("mkfifo").arg(&fifo).status().unwrap().success());
+
+    tokio_uring::builder().entries(ENTRIES).start(async {
+        let executor = LocalExecutor::tokio_uring();
+        let (log, report) = leader_with(BackendChoice::Auto, &executor, &place).await;
+
+        // The open of a FIFO blocks its worker until there is a reader.
+        for _ in 0..4 * ENTRIES {
+            spawn_local(tokio_uring::fs::File::create(fifo.clone()));
+        }
+        let waiting = spawn_local(tokio_uring::fs::File::create(other.path().join("file")));
+        tokio::time::sleep(Duration::from_millis(100)).await;
+
+        let committed = tokio::time::timeout(Duration::from_secs(60), commit_and_close(log)).await;
+        let _reader = std::fs::File::options().read(true).write(true).open(&fifo).unwrap();
+
+        committed.expect("the appends wait behind the calls of the program");
+        assert!(!waiting.is_finished(), "a worker was free");
+        assert!(report.contains("through a helper thread; only `uring`"), "{report}");
+        waiting.await.unwrap().unwrap();
+    });
 }
 
 #[cfg(all(target_os = "linux", target_env = "gnu"))]

@@ -28,6 +28,9 @@ type TaskFn = Box<dyn FnOnce() -> LocalFuture<'static, ()> + Send>;
 ///
 /// Here, *runtime* is what owns the task, such as a `LocalSet`. Dropping this value does not stop the task of an open log.
 ///
+/// The task waits for its turn behind your other tasks. If the runtime has much other work, a log without an
+/// executor answers sooner. The *ring* below is used only with [`BackendChoice::Uring`].
+///
 /// - **Keep the runtime running** while a log is open. Appends and the close wait for it, also those of other threads. After three seconds
 ///   without a turn, a thread appends until the runtime runs again. An append that is in the ring waits for 30 seconds. Then it has an
 ///   unknown outcome, which fences the log, and the directory stays locked until the process ends.
@@ -55,14 +58,16 @@ impl LocalExecutor {
         LocalExecutor { to_spawn: Arc::new(Closing(to_spawn)), is_tokio_uring: false }
     }
 
-    /// The runtime of tokio-uring 0.5 in which this is called. Appends go through its ring.
+    /// The runtime of tokio-uring 0.5 in which this is called. With [`BackendChoice::Uring`], appends go
+    /// through its ring.
     ///
-    /// With [`BackendChoice::Portable`], or if the ring cannot be used, this works like [`new`](LocalExecutor::new). The
-    /// [report](BackendReport) of the open says why.
+    /// There, an append waits behind your other file calls, also those on another disk, because they share
+    /// the workers of the kernel. With any other choice, or if the ring cannot be used, this works like
+    /// [`new`](LocalExecutor::new). The [report](BackendReport) of the open says why.
     ///
     /// # Panics
-    /// Outside of `tokio_uring::start`. In a `LocalSet` of plain tokio, the panic comes only at the open, which catches it and
-    /// takes the helper.
+    /// Outside of `tokio_uring::start`. In a `LocalSet` of plain tokio, the panic comes only at an open with
+    /// `Uring`, which catches it and takes the helper.
     #[cfg(all(target_os = "linux", target_env = "gnu", feature = "uring"))]
     pub fn tokio_uring() -> LocalExecutor {
         LocalExecutor { is_tokio_uring: true, ..LocalExecutor::new(tokio_uring::spawn) }
@@ -83,6 +88,8 @@ impl LocalExecutor {
                 Err("`portable` was chosen".to_owned())
             } else if !is_tokio_uring {
                 Err("the executor is not `LocalExecutor::tokio_uring`".to_owned())
+            } else if choice == BackendChoice::Auto {
+                Err("only `uring` uses the ring of the runtime".to_owned())
             } else {
                 uring::ring_of_runtime(unblock(uring::open_rings).await, timer).await
             });
