@@ -52,7 +52,7 @@ pub(super) async fn replace_lost(log: &MetadataLog, published: &Arc<Observed<Pub
         (!is_writing && (is_newer || !log.lacks_snapshot())).then_some(image)
     };
     loop {
-        log.wait_from(Offset(i64::MAX), |_| log.lacks_snapshot().then_some(())).await?;
+        log.wait_from(Offset(i64::MAX), |_| log.lacks_snapshot().then_some(())).await.ok()?;
         let image = published.wait(when_ready).await?;
         let written = log.lacks_snapshot().then(|| begin(log, published, &image)).flatten();
         drop(image);

@@ -5,6 +5,7 @@ use crate::contents::replicas::Replicas;
 use crate::log::fetch::validate_fetch;
 use crate::log::handle::MetadataLog;
 use crate::values::election::{ReplicaKey, distinct_voters};
+use crate::values::error::QueueClosed;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::append::AppendError;
 use crate::values::position::{EpochEnd, Validity};
@@ -50,14 +51,15 @@ impl MetadataLog {
         })
     }
 
-    /// Waits until `decide` has a result; `None` after the close. Appends and commits do not wake it while
+    /// Waits until `decide` has a result, or the log ends. Appends and commits do not wake it while
     /// the high watermark is below `from`.
     pub(crate) async fn wait_from<T>(
         &self,
         from: Offset,
         decide: impl FnMut(Ends) -> Option<T>,
-    ) -> Option<T> {
-        self.shared().contents.wait_from(from, decide).await
+    ) -> Result<T, QueueClosed> {
+        let shared = self.shared();
+        shared.ending.explain(shared.contents.wait_from(from, decide).await).await
     }
 
     /// Calls `step` with the replicas and the voters, if the log counts for this epoch. `step` must not call

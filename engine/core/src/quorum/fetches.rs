@@ -1,7 +1,7 @@
 //! The answers to Fetch and FetchSnapshot. A leader counts the fetch, waits for news, and then reads.
 
 use super::member::Member;
-use super::messages::{Answer, FetchReply, FetchRequest, NEW_VOTER, Refusal, Wanted};
+use super::messages::{Answer, BROKER_NOT_AVAILABLE, FetchReply, FetchRequest, NEW_VOTER, Refusal, Wanted};
 use super::term::Term;
 use crate::contents::replicas::{Replicas, Report};
 use crate::error::EngineError;
@@ -62,9 +62,12 @@ impl Member {
             return Err(Refusal::InvalidRequest);
         }
 
+        let is_outdated =
+            election.leader.is_none() && self.inner.contact.lock().newest_epoch > election.epoch;
         match request.epoch.cmp(&election.epoch) {
             Ordering::Less => Err(Refusal::OldEpoch),
             Ordering::Greater => Err(Refusal::UnknownEpoch),
+            Ordering::Equal if is_outdated => Err(BROKER_NOT_AVAILABLE),
             Ordering::Equal if election.leader != Some(self.id()) => Err(Refusal::NotLeader),
             Ordering::Equal if request.replica.id == self.id() => Err(UNKNOWN_SERVER_ERROR),
             Ordering::Equal => Ok(()),

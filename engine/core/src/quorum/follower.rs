@@ -2,7 +2,7 @@
 
 use super::error::QuorumError;
 use super::member::Member;
-use super::messages::{Answer, FetchReply, FetchRequest, NEW_VOTER, Refusal, Wanted};
+use super::messages::{Answer, BROKER_NOT_AVAILABLE, FetchReply, FetchRequest, NEW_VOTER, Refusal, Wanted};
 use crate::error::EngineError;
 use crate::log::fetch::{FetchAnswer, FetchError, FetchOutcome};
 use crate::log::member_steps::FetchState;
@@ -126,7 +126,10 @@ impl Follower {
         let Err(refusal) = answer.result else { return };
         let is_hint = match refusal {
             Refusal::UnknownEpoch => answer.leader != Some(answer.from),
-            refusal => matches!(refusal, Refusal::OldEpoch | Refusal::NotLeader | Refusal::SnapshotNotFound),
+            refusal => matches!(
+                refusal,
+                Refusal::OldEpoch | Refusal::NotLeader | Refusal::SnapshotNotFound | BROKER_NOT_AVAILABLE
+            ),
         };
         if !is_hint {
             self.member.note_obstacle(QuorumError::NotServed { by: answer.from, refusal });

@@ -66,6 +66,8 @@ pub(super) struct Contact {
     pub(super) resigned: Option<Epoch>,
     /// A node has refused this one because of its static voters.
     pub(super) has_met_other_voter_set: bool,
+    /// The last epoch that this node has begun to store because another one has named it.
+    pub(super) newest_epoch: Epoch,
     pub(super) obstacle: Option<QuorumError>,
     /// For how long this node waits for the disks as a leader; see `slow_disks.rs`.
     pub(super) grace: Duration,
@@ -286,6 +288,7 @@ impl Member {
             return Ok(());
         }
 
+        self.inner.contact.lock().newest_epoch = epoch;
         self.mark_before_first_epoch().await?;
         match self.log().change_vote(epoch, leader.map_or(VoteChange::Enter, VoteChange::Follow)).await {
             // Another task has stored a newer epoch meanwhile.

@@ -143,6 +143,33 @@ on_every_backend! {
         });
     }
 
+    fn a_silent_voter_is_the_last_successor_although_it_has_the_longest_log(place: &Place) {
+        let [one, silent, three] = voters(place);
+        place.run(async {
+            let leadership = lead(&one, &[&silent, &three]).await;
+            let _ = leadership.append([topic("a")]).unwrap();
+            catch_up(&one, &silent).await;
+
+            check_twice(&leadership, &one, &three).await;
+            assert_eq!(leadership.resign().place_of(silent.id()), Some(1));
+        });
+    }
+
+    fn an_old_leader_that_cannot_store_the_next_epoch_sends_a_broker_elsewhere(place: &Place) {
+        let (full, faults) = place.faulty();
+        let (one, [_, two, three], broker) = (voter(&full, 1, 3), voters(place), broker(place));
+        place.run(async {
+            drop(lead(&one, &[&two, &three, &broker]).await);
+            let code = async || ask(&one, &broker.follower(), 1).await.result.unwrap_err().code();
+            assert_eq!(code().await, 6);
+
+            faults.full.store(true, std::sync::atomic::Ordering::SeqCst);
+            let _leadership = lead(&two, &[&three]).await;
+            assert!(fetch_once(&two, &one).await.is_err());
+            assert_eq!(code().await, 8);
+        });
+    }
+
     fn no_pre_vote_is_granted_until_the_leader_resigns(place: &Place) {
         let [one, two, three] = voters(place);
         place.run(async {

@@ -7,11 +7,16 @@ use kraftlog::quorum::{Answer, FetchReply, FetchRequest, Refusal, Wanted};
 use kraftlog::{EpochEnd, FetchAnswer, Leader, NodeId};
 use kraftlog_codecs::batch::Batches;
 
+/// The answer of a node that is storing a newer epoch.
+const BROKER_NOT_AVAILABLE: i16 = 8;
+
 impl Ledger {
     /// A node sends any answer.
     pub(crate) fn answers<R, T>(&self, answer: &Answer<R, T>) -> Checked {
         use Refusal::{Code, InvalidRequest, OtherCluster, OtherVoter};
-        if let Err(refusal @ (InvalidRequest | OtherCluster | OtherVoter | Code { .. })) = &answer.result {
+        if let Err(refusal @ (InvalidRequest | OtherCluster | OtherVoter | Code { .. })) = &answer.result
+            && refusal.code() != BROKER_NOT_AVAILABLE
+        {
             return Err(format!(
                 "it refuses the {} of a correct node with {refusal:?}",
                 std::any::type_name::<R>()
