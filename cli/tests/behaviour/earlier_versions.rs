@@ -1,6 +1,6 @@
 //! What the commands of earlier releases have stored is still read. `tests/fixtures/earlier-versions/ORIGIN.md` describes it.
 
-use super::members::{Quorum, assert_has_the_topic, fetch_until, lead, stop};
+use super::members::{Quorum, assert_has_the_topic, campaign, fetch_until, lead, stop};
 use super::support::{DYNAMIC, Place};
 use super::verify::unchanged_json;
 use kraftlog_codecs::crc::crc32c;
@@ -143,5 +143,22 @@ fn a_new_voter_stays_new_until_it_has_caught_up_and_can_then_lead() {
         stop(one);
         stop(two);
         assert_has_the_topic(&lead(&quorum.start(2), &[&three]));
+    }
+}
+
+#[test]
+fn a_stored_mark_tells_a_lost_vote_from_a_lost_disk_in_an_election_by_all_voters() {
+    for (name, has_records) in [("3c8d9fc-new-voter-lost-vote", true), ("3c8d9fc-new-voter-lost-disk", false)]
+    {
+        let quorum = Quorum::configure(unpacked(name), 3);
+        std::fs::remove_dir_all(quorum.place.path("d3/__cluster_metadata-0")).unwrap();
+
+        let [one, two, three] = [1, 2, 3].map(|id| quorum.start(id));
+        if has_records {
+            assert_has_the_topic(&lead(&one, &[&two, &three]));
+        } else {
+            let refusal = campaign(&one, &[&two, &three]).unwrap_err().to_string();
+            assert!(refusal.contains("[2, 3] have lost their records"), "{refusal}");
+        }
     }
 }

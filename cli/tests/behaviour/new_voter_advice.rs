@@ -4,6 +4,7 @@
 
 use super::members::{Quorum, assert_has_the_topic, campaign, fetch_until, lead, stop};
 use super::repair::printed_command;
+use super::support::ID;
 use kraftlog_core::quorum::QuorumError;
 
 const WITH_LEADER: &str = "only while the other voters have a leader";
@@ -74,6 +75,23 @@ fn the_advised_restore_removes_the_mark_and_the_voter_leads_alone() {
     quorum.follow_restore(&plan.out);
 
     assert!(!is_marked(&quorum, 2));
+    assert_has_the_topic(&lead(&quorum.start(2), &[]));
+}
+
+#[test]
+fn the_restore_that_a_campaign_advises_after_two_lost_disks_gives_a_leader() {
+    let quorum = Quorum::with_a_topic(3);
+    for id in [1, 3] {
+        std::fs::remove_dir_all(quorum.place.path(&format!("d{id}"))).unwrap();
+        quorum.place.run(&["format", "-c", &format!("c{id}"), "-t", ID]).expect(0, "");
+    }
+
+    let [one, two, three] = [1, 2, 3].map(|id| quorum.start(id));
+    let refusal = campaign(&two, &[&one, &three]).unwrap_err().to_string();
+    assert!(refusal.contains("[1, 3]") && refusal.contains("`kraftlog restore`"), "{refusal}");
+    [one, two, three].into_iter().for_each(stop);
+
+    quorum.follow_restore(&quorum.place.run(&["restore", "-c", "c2"]).expect(0, "--yes").out);
     assert_has_the_topic(&lead(&quorum.start(2), &[]));
 }
 

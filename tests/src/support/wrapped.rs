@@ -109,6 +109,23 @@ impl Step {
     }
 }
 
+/// An append as a write and a sync, each of which goes through the layer.
+pub async fn append_in_steps(
+    layer: &impl Layer,
+    disk: &dyn Disk,
+    file: &Arc<dyn File>,
+    position: u64,
+    bufs: &[Bytes],
+    written: Written<'_>,
+) -> Appended {
+    let write = Step::Write(Arc::clone(file), position, bufs.to_vec());
+    layer.take(disk, write).await.map_err(AppendSyncError::Write)?;
+    if let Some(written) = written {
+        written();
+    }
+    layer.take(disk, Step::SyncData(Arc::clone(file))).await.map_err(AppendSyncError::Sync)
+}
+
 /// A runtime that gives each lane, with its name, to `wrap` and starts the result. After an error, the lane does not start.
 pub fn wrap_lanes(
     inner: Arc<dyn Rt>,

@@ -128,6 +128,29 @@ on_every_backend! {
         assert_eq!(place.run(topics(&other)), ["a"]);
     }
 
+    fn a_leader_writes_its_only_snapshot_again_for_a_follower_that_the_next_commit_needs(place: &Place) {
+        let [one, two, behind] = voters(place);
+        let leadership = place.run(lead(&one, &[&two, &behind]));
+        let commit = leadership.append([topic("a")]).unwrap();
+        place.run(while_fetching(&one, &[&two], commit.committed())).unwrap();
+
+        let id = place.run(compact(&one));
+        place.remove(&one.unchecked_log().snapshot_path(id));
+        let names = Vec::from_iter((0..=BATCH_RECORDS_MAX).map(|at| at.to_string()));
+        let _transaction = leadership.append(names.iter().map(|name| topic(name))).unwrap();
+        place.run(one.unchecked_log().flush()).unwrap();
+
+        assert!(place.run(one.unchecked_log().open_snapshot(id)).is_err());
+        place.wait_until(|| one.unchecked_log().latest_snapshot() == Some(id));
+        place.run(catch_up(&one, &behind));
+        assert_eq!(place.run(topics(&behind)).len(), names.len() + 1);
+
+        // Kafka cannot start on a snapshot directly before a transaction.
+        place.run(topics(&one));
+        place.run(one.loader().finish_snapshots());
+        assert!(one.unchecked_log().latest_snapshot() > Some(id));
+    }
+
     fn answers_for_another_node_or_from_another_cluster_are_refused(place: &Place) {
         let [one, two, three] = voters(place);
         let stranger = formatted(place, FormatRequest::new(static_config(place, 3, 3), "other-cluster"));

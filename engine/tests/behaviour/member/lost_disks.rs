@@ -5,6 +5,7 @@ use crate::support::{Place, seeds};
 use futures_util::FutureExt;
 use kraftlog::io::sim::Latency;
 use kraftlog::prelude::*;
+use kraftlog::quorum::QuorumError;
 
 #[test]
 fn no_leader_lacks_a_committed_record_while_voters_lose_their_disks() {
@@ -100,4 +101,65 @@ fn pause_leaders(seed: u64) -> usize {
         }
     }
     meetings
+}
+
+#[test]
+fn all_voters_elect_a_leader_with_each_commit_unless_a_majority_has_lost_its_records() {
+    let elections: usize = seeds(24).map(lose_several).sum();
+    assert!(elections >= seeds(24).count() / 2, "only {elections} elections");
+}
+
+/// A bare majority commits. Then any voters lose their votes or disks, and each one campaigns. Returns the
+/// number of elections until the quorum is lost.
+fn lose_several(seed: u64) -> usize {
+    let (place, mut rng) = (Place::simulated(seed, Latency::Between(1, 20)), fastrand::Rng::with_seed(seed));
+    let (count, is_dynamic) = ([3, 5, 3, 2, 3, 4][rng.usize(..6)], rng.bool());
+    let format = |id| format_voter(&place, id, count as i32, is_dynamic);
+    let majority = count / 2 + 1;
+
+    // The first one leads.
+    let mut nodes = Vec::from_iter((1..=count as i32).map(format));
+    let mut leadership = place.run(lead(&nodes[0], &Vec::from_iter(&nodes[1..])));
+    for elections in 0..4 {
+        let commit = leadership.append([topic(&elections.to_string())]).unwrap();
+        place
+            .run(while_fetching(&nodes[0], &Vec::from_iter(&nodes[1..majority]), commit.committed()))
+            .unwrap();
+        drop(leadership);
+
+        let mut lost = 0;
+        for node in &mut nodes {
+            match rng.u8(..3) {
+                0 => (*node, lost) = (format(node.id().0), lost + 1),
+                1 => *node = restart_without_vote(&place, node.clone()),
+                _ => {}
+            }
+        }
+        // Nothing tells that from a new cluster.
+        if lost == count {
+            return elections;
+        }
+
+        rng.shuffle(&mut nodes);
+        let try_all =
+            |at: usize| Some((at, place.run(try_campaign(&nodes[at], &Vec::from_iter(&nodes))).ok()??));
+        // The first campaign of a node may only tell it the last epoch.
+        let Some((at, next)) = (0..count).chain(0..count).find_map(try_all) else {
+            let is_lost = if is_dynamic { count - lost < majority } else { lost >= majority };
+            let is_told =
+                nodes.iter().any(|node| matches!(node.obstacle(), Some(QuorumError::MajorityLost { .. })));
+            assert!(is_lost && is_told, "seed {seed}: nobody is elected after {lost} lost disks of {count}");
+            return elections;
+        };
+
+        nodes.swap(0, at);
+        leadership = next;
+        assert!(lost < majority, "seed {seed}: a leader is elected after {lost} lost disks of {count}");
+
+        place.run(fetch_in_turn(&nodes[0], &Vec::from_iter(&nodes[1..])));
+        assert!(!nodes.iter().any(Member::is_new_voter), "seed {seed}");
+        place.run(leadership.activate()).unwrap();
+        assert_eq!(leadership.image().unwrap().topics().len(), elections + 1, "seed {seed}");
+    }
+    4
 }

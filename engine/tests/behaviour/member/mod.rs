@@ -1,5 +1,7 @@
 //! The module `quorum`, one rule in each test. Its random histories are in `tests/src/crash/quorum`.
 
+mod addresses;
+mod all_voters;
 mod configuration;
 mod elections;
 mod following;
@@ -9,5 +11,7 @@ mod lost_log;
 mod new_voters;
 mod nodes;
 mod refused_records;
+mod running;
+mod slow_disks;
 mod subscriptions;
 mod voter_changes;

@@ -13,6 +13,7 @@ use kraftlog::quorum::{Answer, Cluster, Commit, FetchReply, FetchRequest, Quorum
 use kraftlog::{LogConfig, Preallocation};
 use std::fmt::Debug;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::path::PathBuf;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -82,6 +83,29 @@ pub(super) fn start(place: &Place, config: NodeConfig) -> Member {
 pub(super) fn restart(place: &Place, member: Member) -> Member {
     place.run(member.close()).unwrap();
     start(place, member.config().clone())
+}
+
+/// The directory `__cluster_metadata-0`.
+pub(super) fn part_of(place: &Place, member: &Member) -> PathBuf {
+    place.at(member.config().metadata_dir().to_path_buf()).part()
+}
+
+pub(super) fn restart_without_vote(place: &Place, member: Member) -> Member {
+    place.run(member.close()).unwrap();
+    let file = part_of(place, &member).join("quorum-state");
+    if place.exists(&file) {
+        place.remove(&file);
+    }
+    start(place, member.config().clone())
+}
+
+/// Each node fetches several times, in turn. That is enough for a leader that serves them.
+pub(super) async fn fetch_in_turn(leader: &Member, others: &[&Member]) {
+    leader.unchecked_log().flush().await.unwrap();
+    for other in others.repeat(10) {
+        let mut follower = other.follower();
+        follower.apply(ask(leader, &follower, 1 << 20).await).await.unwrap();
+    }
 }
 
 /// A campaign in which only these voters answer.

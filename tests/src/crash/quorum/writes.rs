@@ -2,11 +2,11 @@
 
 use super::disk_fault::DiskFault;
 use super::records::{self, Decoded};
-use crate::support::wrapped::{Appended, Layer, Step, Written};
+use crate::support::wrapped::{Appended, Layer, Step, Written, append_in_steps};
 use bytes::{Bytes, BytesMut};
 use kraftlog_codecs::batch::Batches;
 use kraftlog_io::error::Result;
-use kraftlog_io::{AppendSyncError, Disk, File, Op, OpenHow};
+use kraftlog_io::{Disk, File, Op, OpenHow};
 use parking_lot::Mutex;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
@@ -75,12 +75,6 @@ impl Layer for Writes {
             self.note(&**file, bufs);
             return file.append_and_sync(position, bufs, written).await;
         }
-
-        let write = Step::Write(Arc::clone(file), position, bufs.to_vec());
-        self.take(disk, write).await.map_err(AppendSyncError::Write)?;
-        if let Some(written) = written {
-            written();
-        }
-        self.take(disk, Step::SyncData(Arc::clone(file))).await.map_err(AppendSyncError::Sync)
+        append_in_steps(self, disk, file, position, bufs, written).await
     }
 }
