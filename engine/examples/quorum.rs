@@ -121,7 +121,7 @@ async fn hear_from_leader(node: &Member, follower: &mut Follower, network: &Netw
     }
 }
 
-/// Tells the voters who leads, and ends the leadership if most of them are silent.
+/// Tells the voters who leads, and ends the leadership if it cannot commit.
 async fn keep_followers(node: &Member, leadership: &Leadership, network: &Network) -> Result {
     loop {
         for _ in 0..3 {

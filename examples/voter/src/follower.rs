@@ -33,7 +33,7 @@ pub(crate) async fn follow_until_elected(voter: &Voter) -> Result<Leadership> {
         // If another node leads by now, the answers name it.
         match voter.member.campaign(|request| rpc::vote::ask(voter, request)).await {
             Ok(Some(leadership)) => return Ok(leadership),
-            Ok(None) => {}
+            Ok(None) => voter.member.obstacle().into_iter().for_each(|reason| eprintln!("{reason}")),
             Err(error) if error.kind() == ErrorKind::Retry => eprintln!("cannot campaign: {error:#}"),
             Err(error) => return Err(error.into()),
         }
