@@ -240,9 +240,9 @@ impl CleaningLane {
             Ok::<_, SnapshotError>(())
         };
         // Closing the log must not wait until a large snapshot is read.
-        let (mut read, mut closed) = (pin!(read), pin!(self.shared.ending.reason()));
+        let (mut read, mut closed) = (pin!(read), pin!(self.shared.contents.closed()));
         poll_fn(|context| match closed.as_mut().poll(context) {
-            Poll::Ready(closed) => Poll::Ready(Err(closed.into())),
+            Poll::Ready(_) => Poll::Ready(Err(self.shared.fenced_or(DeleteError::Closed))),
             Poll::Pending => read.as_mut().poll(context).map_err(DeleteError::Snapshot),
         })
         .await?;

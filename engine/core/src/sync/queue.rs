@@ -302,7 +302,7 @@ fn wake(lane: Option<Waker>) {
 /// The lane, if it slept.
 type MayBorrow<'a, T, S, L> = Option<Borrowed<'a, T, S, L>>;
 
-/// A lane that works for a client. If it is dropped without [`give_back`](Borrowed::give_back), the lane ends.
+/// A lane that works for a client. If it is dropped without [`give_back`](Borrowed::give_back), it ends.
 pub(crate) struct Borrowed<'a, T, S, L> {
     queue: &'a Queue<T, S, L>,
     lane: Option<L>,

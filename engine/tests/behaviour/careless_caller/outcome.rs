@@ -34,6 +34,9 @@ impl NoResult {
 /// left out.
 pub(super) fn variant(value: &impl Debug) -> String {
     let text = format!("{value:?}");
+    // On a real disk, a failed assertion in a lane shows only as the cause of a fence.
+    assert!(!text.contains("RunLane"), "{text}");
+
     let nested = text.split([' ', ')']).next().unwrap_or_default();
 
     let mut innermost = "";

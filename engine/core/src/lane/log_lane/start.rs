@@ -1,4 +1,4 @@
-//! The first work of the log lane: it recovers the directory, makes the shared state, and starts the read lane.
+//! At first, the log lane recovers the directory, makes the shared state, and starts the read lane.
 
 use crate::contents::epochs::EpochCache;
 use crate::contents::log::{Contents, Recovered};
