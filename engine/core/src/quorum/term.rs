@@ -59,10 +59,7 @@ impl Term {
             (false, Ok(())) => None,
             (_, checked) => Some(checked),
         };
-        self.log
-            .wait_from(from, decide)
-            .await
-            .unwrap_or_else(|| self.check().and(Err(AppendError::Closed.into())))
+        self.log.wait_from(from, decide).await.map_err(AppendError::from)?
     }
 
     /// Waits until the records that this term has appended below `end` are committed.

@@ -191,6 +191,7 @@ fn describe(node: &Node) -> String {
     let (phase, mut tasks) = (node.memory.phase.get(), node.memory.tasks.borrow().clone());
     tasks.truncate(20);
 
-    let (id, obstacle, view) = (node.id, node.member.obstacle(), View::of(&node.member));
-    format!("\n  node {id}: {phase:?} with the tasks {tasks:?}, the obstacle {obstacle:?}, and {view:?}")
+    let errors = (node.member.obstacle(), node.member.loader().snapshot_failure());
+let (id, view) = (node.id, View::of(&node.member));
+    format!("\n  node {id}: {phase:?} with the tasks {tasks:?}, the errors {errors:?}, and {view:?}")
 }
