@@ -208,7 +208,8 @@ impl LoaderLane {
             let (old, new) = (published.replayed.end(), state.replayed.end());
             assert!(old <= new, "the loader went back from offset {old} to {new}");
             (published.replayed, published.loaded_snapshot) = (state.replayed.clone(), state.snapshot);
-            std::mem::replace(&mut published.image, state.image().clone())
+            let earlier = std::mem::replace(&mut published.earlier_image, state.earlier_image());
+            (earlier, std::mem::replace(&mut published.image, state.image().clone()))
         });
         // Freeing a large image takes time, so this is outside of the lock.
         drop(old);

@@ -13,6 +13,8 @@ use std::time::Duration;
 pub(super) struct Published {
     /// Its end offset only grows.
     pub(super) image: Image,
+    /// One that ends at the end of a batch, if `image` does not.
+    pub(super) earlier_image: Option<Image>,
     /// The voters at the end of the image.
     pub(super) voters: Option<Arc<VoterSet>>,
     /// It ends after the image while a transaction is open.

@@ -47,7 +47,8 @@ pub(super) fn begin_if_due(log: &MetadataLog, published: &Arc<Observed<Published
 /// Writes a snapshot whenever the log has lost its last one. Without it, no follower that is behind the log
 /// start can catch up, and this node cannot start again. Returns when the log is closed.
 pub(super) async fn replace_lost(log: &MetadataLog, published: &Arc<Observed<Published>>) -> Option<()> {
-    let when_ready = |Published { image, is_writing, .. }| {
+    let when_ready = |Published { image, earlier_image, is_writing, .. }| {
+        let image = earlier_image.unwrap_or(image);
         let is_newer = check_is_newer(&log.shared().snapshots, id_of(&image)).is_ok();
         (!is_writing && (is_newer || !log.lacks_snapshot())).then_some(image)
     };

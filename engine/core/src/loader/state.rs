@@ -13,6 +13,8 @@ use std::num::NonZeroUsize;
 #[derive(Default)]
 pub(super) struct State {
     replayer: Replayer,
+    /// The last image that has ended at the end of a batch.
+    at_batch_end: Image,
     /// Set between the begin and the end of a snapshot, with the number of threads for the end.
     loading: Option<(SnapshotLoader, NonZeroUsize)>,
     pub(super) replayed: ReplayedState,
@@ -51,7 +53,21 @@ impl State {
 
     /// Makes the image of all steps so far.
     pub(super) fn make_image(&mut self) -> Result<(), LoadError> {
-        self.replayer.publish_staged().map_err(|cause| LoadError::Conflict { snapshot: None, cause })
+        self.replayer.publish_staged().map_err(|cause| LoadError::Conflict { snapshot: None, cause })?;
+        self.keep_if_at_batch_end();
+        Ok(())
+    }
+
+    /// An older image that can become a snapshot, if the newest one ends inside a batch. It does while a
+    /// transaction is open that has begun there.
+    pub(super) fn earlier_image(&self) -> Option<Image> {
+        (!self.image().provenance().is_batch_end).then(|| self.at_batch_end.clone())
+    }
+
+    fn keep_if_at_batch_end(&mut self) {
+        if self.image().provenance().is_batch_end {
+            self.at_batch_end = self.image().clone();
+        }
     }
 
     /// Notes that no metadata record below this offset follows. `epoch` is that of the record before it.
@@ -98,6 +114,7 @@ impl State {
                     unreachable!("snapshot {id} has not begun")
                 };
                 self.replayer = Replayer::new(loader.finish_with_threads(threads).map_err(conflict)?);
+                self.keep_if_at_batch_end();
             }
             Replayed::CaughtUp(id) => self.replayer.advance(id.end_offset.0, id.epoch.0),
         }

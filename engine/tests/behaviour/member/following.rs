@@ -138,17 +138,15 @@ on_every_backend! {
         place.remove(&one.unchecked_log().snapshot_path(id));
         let names = Vec::from_iter((0..=BATCH_RECORDS_MAX).map(|at| at.to_string()));
         let _transaction = leadership.append(names.iter().map(|name| topic(name))).unwrap();
-        place.run(one.unchecked_log().flush()).unwrap();
+
+        // With the first batch of the transaction, the newest image ends inside that batch.
+        place.run(fetch_up_to(&one, &two, id.end_offset + 2));
+        place.run(one.loader().replayed(id.end_offset + 2)).unwrap();
 
         assert!(place.run(one.unchecked_log().open_snapshot(id)).is_err());
         place.wait_until(|| one.unchecked_log().latest_snapshot() == Some(id));
         place.run(catch_up(&one, &behind));
         assert_eq!(place.run(topics(&behind)).len(), names.len() + 1);
-
-        // Kafka cannot start on a snapshot directly before a transaction.
-        place.run(topics(&one));
-        place.run(one.loader().finish_snapshots());
-        assert!(one.unchecked_log().latest_snapshot() > Some(id));
     }
 
     fn answers_for_another_node_or_from_another_cluster_are_refused(place: &Place) {

@@ -192,6 +192,6 @@ fn describe(node: &Node) -> String {
     tasks.truncate(20);
 
     let errors = (node.member.obstacle(), node.member.loader().snapshot_failure());
-let (id, view) = (node.id, View::of(&node.member));
+    let (id, view) = (node.id, View::of(&node.member));
     format!("\n  node {id}: {phase:?} with the tasks {tasks:?}, the errors {errors:?}, and {view:?}")
 }
