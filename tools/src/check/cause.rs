@@ -79,7 +79,7 @@ pub enum Cause {
     #[error("{} has leader epoch {found} for offset {offset}, but the log has {expected}; run `kraftlog verify`, because the log may be wrong, too", path.display())]
     EpochsWrong { path: PathBuf, offset: Offset, found: Epoch, expected: Epoch },
 
-    #[error("{} is missing, so this voter could vote twice in one epoch; start it only while the other voters have a leader", path.display())]
+    #[error("{} is missing, so this voter could vote twice in one epoch; start it only while the other voters have a leader; if they all run on kraftlog, just start them all", path.display())]
     VoteMissing { path: PathBuf },
     #[error("{} names a leader, but the node knows no voters, and Kafka stops if that leader still has the same epoch; then move the file away", path.display())]
     LeaderWithoutVoters { path: PathBuf },

@@ -111,7 +111,7 @@ const NEWER_QUORUM: Remedy = Remedy::Operator(
 const WRONG_DISK: Remedy = Remedy::Operator("check the configuration, and which disk is mounted here");
 const AT_START: Remedy = Remedy::Advice("the next start or repair corrects this");
 const WITH_LEADER: Remedy = Remedy::Advice(
-    "this voter could vote twice in one epoch; start it only while the other voters have a leader",
+    "this voter could vote twice in one epoch; start it only while the other voters have a leader; if they all run on kraftlog, just start them all",
 );
 
 macro_rules! kinds {

@@ -137,7 +137,7 @@ fn vote(found: &LogFiles, report: &NodeReport) -> Option<Finding> {
         Some(true) if report.voters.len() > 1 => Some(finding),
         _ => {
             Some(finding.as_note(
-                "if this node is one of several voters, start it only while the others have a leader",
+                "if this node is one of several voters, start it only while the others have a leader; if they all run on kraftlog, just start them all",
             ))
         }
     }
