@@ -57,7 +57,8 @@ engine_parts() {
         with "KRAFTLOG_FIRST_SEED=$FIRST_SEED" tests/without-uring enosys enomem
 
     part mistakes-log evening 22 "The crash exploration finds each planted mistake" tests/mistakes/run tests/mistakes/[!q]*.patch
-    part mistakes-quorum evening 20 "The histories of a quorum find each planted mistake" tests/mistakes/run tests/mistakes/q*.patch
+    part mistakes-quorum evening 20 "The histories of a quorum find each planted mistake" \
+        with "KRAFTLOG_FIRST_SEED=$FIRST_SEED" tests/mistakes/run tests/mistakes/q*.patch
     part mistakes-caller evening 25 "The careless caller finds each planted mistake" tests/mistakes/run tests/mistakes/careless/*.patch
     part asan-fuzz evening 84 "All fuzz targets under AddressSanitizer, for ten seconds each" with SECONDS_EACH=10 fuzz_with_sanitizer
     part asan-fuzz-long more 25 "All fuzz targets under AddressSanitizer, for 30 seconds each" fuzz_with_sanitizer

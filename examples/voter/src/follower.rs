@@ -3,7 +3,7 @@
 use crate::rpc;
 use crate::voter::Voter;
 use anyhow::Result;
-use kraftlog::quorum::Leadership;
+use kraftlog::quorum::{Leadership, QuorumError};
 use kraftlog::{Epoch, ErrorKind};
 use std::time::Duration;
 use tokio::sync::watch::Receiver;
@@ -33,7 +33,13 @@ pub(crate) async fn follow_until_elected(voter: &Voter) -> Result<Leadership> {
         // If another node leads by now, the answers name it.
         match voter.member.campaign(|request| rpc::vote::ask(voter, request)).await {
             Ok(Some(leadership)) => return Ok(leadership),
-            Ok(None) => voter.member.obstacle().into_iter().for_each(|reason| eprintln!("{reason}")),
+            Ok(None) => {
+                if let Some(reason) =
+                    voter.member.obstacle().filter(|_| voter.member.election().leader == election.leader)
+                {
+                    eprintln!("{reason}");
+                }
+            }
             Err(error) if error.kind() == ErrorKind::Retry => eprintln!("cannot campaign: {error:#}"),
             Err(error) => return Err(error.into()),
         }
@@ -60,7 +66,11 @@ async fn fetch_until_silence(voter: &Voter, patience: Duration) -> Result<()> {
                 last_error = None;
                 continue;
             }
-            Ok(false) => {}
+            Ok(false) => {
+                if let Some(refusal @ QuorumError::NotServed { .. }) = voter.member.obstacle() {
+                    last_error = Some(refusal.into());
+                }
+            }
             Err(error) => last_error = Some(error),
         }
         sleep(voter.config.retry_pause).await;

@@ -13,10 +13,12 @@ use kraftlog_codecs::uuid::Uuid;
 /// A file in the partition directory of a voter that may have forgotten votes or records.
 pub(crate) const NEW_VOTER_FILE: &str = "kraftlog.new-voter";
 
-/// What a new voter may have forgotten. The second includes the first.
+/// What a new voter may have forgotten. The least comes first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Forgotten {
     Votes,
+    /// Version 0.1.3 does not store it. This counts as `Votes` if the log has records.
+    Unknown,
     Records,
 }
 
@@ -24,14 +26,16 @@ impl Forgotten {
     /// The content of [`NEW_VOTER_FILE`].
     pub(crate) fn text(self) -> &'static str {
         match self {
-            Forgotten::Votes => "",
+            Forgotten::Votes => "votes\n",
+            Forgotten::Unknown => "",
             Forgotten::Records => "records\n",
         }
     }
 
     /// The meaning of such a file with this length.
     pub(crate) fn of_file(len: u64) -> Forgotten {
-        if len == 0 { Forgotten::Votes } else { Forgotten::Records }
+        let has_len = |forgotten: &Forgotten| forgotten.text().len() as u64 == len;
+        [Forgotten::Votes, Forgotten::Unknown].into_iter().find(has_len).unwrap_or(Forgotten::Records)
     }
 }
 
@@ -39,9 +43,9 @@ impl Forgotten {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[cfg_attr(not(feature = "loader"), allow(dead_code, reason = "only a `Member` sets it"))]
 pub(crate) enum NewVoterMark {
-    /// For the records. Does nothing if a vote in the first election has overtaken this operation.
+    /// Sets `Records`, unless a vote in the first election has overtaken this operation.
     SetInEpochZero,
-    /// A mark for more than this stays.
+    /// It never replaces `Records` by `Votes`.
     Set(Forgotten),
     Remove,
 }

@@ -110,7 +110,7 @@ impl MetadataLog {
     ///
     /// If only a removed voter had that record, it would not campaign. It would also refuse its vote to the
     /// shorter logs of the others, which may still need it.
-    pub(crate) fn limit_for(&self, replica: ReplicaKey) -> Option<Offset> {
+    pub(crate) fn fetch_end_max(&self, replica: ReplicaKey) -> Option<Offset> {
         self.shared().contents.with(|contents| {
             let (changed_at, set) = contents.control().last_voters()?;
             let committed = contents.ends().high_watermark;

@@ -50,7 +50,7 @@ impl MetadataLog {
     }
 
     /// Waits until no truncation or received snapshot is being stored.
-    pub(crate) async fn replacements_stored(&self) -> Result<(), WaitError> {
+    pub(crate) async fn accepts_appends(&self) -> Result<(), WaitError> {
         self.wait(|_| self.shared().log_queue.with(|order, _| order.holds == 0)).await
     }
 

@@ -170,7 +170,7 @@ pub enum ReplayError {
         #[source]
         cause: DecodeError,
     },
-    /// The log is fenced. Everything that is committed and durable here was returned.
+    /// The log is fenced. Unless a lane has panicked, everything that is committed and durable here was returned.
     #[error(transparent)]
     Fenced(#[from] Fenced),
     /// The log is closed.
@@ -495,6 +495,7 @@ impl Replay {
             Ok(_) => {}
             Err(ReadError::OutOfRange { start, .. }) if next < start => return Ok(None),
             Err(ReadError::Closed) => return Err(ReplayError::Closed),
+            Err(ReadError::Fenced(fenced)) => return Err(fenced.into()),
             Err(error) => return Err(error.into()),
         }
         let is_complete = shared.fenced().is_none() || next >= before.high_watermark;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// In the place of a begin, while the lane has no work.
-const RESTS: u64 = u64::MAX;
+const IDLE: u64 = u64::MAX;
 
 /// All times are nanoseconds of [`Rt::monotonic`].
 pub(crate) struct WriteTimes {
@@ -22,7 +22,7 @@ pub(crate) struct WriteTimes {
 
 impl WriteTimes {
     pub(crate) fn new(rt: Arc<dyn Rt>) -> WriteTimes {
-        let [begun, ended, last_spent, earlier_spent] = [RESTS, 0, 0, 0].map(AtomicU64::new);
+        let [begun, ended, last_spent, earlier_spent] = [IDLE, 0, 0, 0].map(AtomicU64::new);
         WriteTimes { rt: AssertUnwindSafe(rt), begun, ended, last_spent, earlier_spent }
     }
 
@@ -40,14 +40,12 @@ impl WriteTimes {
     }
 
     pub(crate) fn rest(&self) {
-        self.begun.store(RESTS, Ordering::Relaxed);
+        self.begun.store(IDLE, Ordering::Relaxed);
     }
 
     /// The age of the step that runs.
     pub(crate) fn running(&self) -> Option<Duration> {
-        Some(self.begun.load(Ordering::Relaxed))
-            .filter(|begun| *begun != RESTS)
-            .map(|begun| self.since(begun))
+        Some(self.begun.load(Ordering::Relaxed)).filter(|begun| *begun != IDLE).map(|begun| self.since(begun))
     }
 
     /// How long the last two durable writes have taken, the newer one last.

@@ -60,7 +60,7 @@ impl fmt::Display for LoopbackVoter {
     }
 }
 
-fn is_local(host: &str) -> bool {
+pub(crate) fn is_local(host: &str) -> bool {
     let ip = host.trim_matches(['[', ']']).parse::<IpAddr>().map(|ip| ip.to_canonical());
     let name = host.trim_end_matches('.').to_ascii_lowercase();
     ip.is_ok_and(|ip| ip.is_loopback() || ip.is_unspecified())

@@ -44,7 +44,7 @@ mod identity_files;
 mod learned;
 pub(crate) mod listeners;
 mod log_properties;
-mod loopback;
+pub(crate) mod loopback;
 pub(crate) mod partitions;
 mod plan;
 mod start;

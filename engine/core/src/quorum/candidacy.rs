@@ -9,7 +9,7 @@ use super::error::QuorumError;
 use super::leadership::Leadership;
 use super::member::{Candidacy, Member};
 use super::messages::{Answer, VoteRequest};
-use super::round::{Round, Tally};
+use super::round::Round;
 use crate::error::EngineError;
 use crate::values::election::Election;
 use crate::values::ids::{Epoch, Offset};
@@ -21,15 +21,17 @@ impl Member {
     /// Asks the voters to elect this node. Call it when no leader has answered for some time. **It needs a
     /// majority of voters that are not [new](Member::is_new_voter), or all voters**, as in the first election.
     ///
-    /// It returns `None` if the election is lost; [`obstacle`](Member::obstacle) says why. Then follow, and
-    /// try again after a random pause. Each answer is an event of `tracing`.
+    /// It returns `None` if the election is lost. Then follow, and try again after a random pause. Unless the
+    /// node has heard of another candidate or a leader meanwhile, [`obstacle`](Member::obstacle) says why.
+    /// Each answer is an event of `tracing`.
     ///
     /// `ask` sends one request to its [`voter`](VoteRequest::voter), and **needs a timeout**. An error counts as no vote. All voters are asked
     /// at the same time, first for a pre-vote and then for the vote. The call drops the futures whose answers it does not need any more.
     ///
     /// # Errors
     /// This node is no [voter](Member::is_voter), or leads; or its log could not store the election. `Retry` if it campaigns already, if it
-    /// has lost as a new voter, or if a majority has lost its records. Report that, and follow.
+    /// has lost as a new voter, if a voter is missing in the first election, or if too many voters have lost
+    /// their disks. Report that, and follow: the operator may have to act.
     /// [`QuorumError::LostLog`] if it is the only voter, and its log directories have a partition that its log does not assign to it.
     /// That can also be a partition that was moved to other brokers, or whose deletion the log no longer has. Only then move it away.
     /// This check reads the log, so it can also fail as a replay does.
@@ -49,12 +51,11 @@ impl Member {
         let next_epoch = before.epoch.0.checked_add(1).map(Epoch);
         let next_epoch = next_epoch.ok_or(QuorumError::EpochsUsedUp { epoch: before.epoch })?;
 
-        let Some((pre_votes, tally)) = self.win_pre_votes(before, &mut ask).await? else { return Ok(None) };
+        let Some(pre_votes) = self.win_pre_votes(before, &mut ask).await? else { return Ok(None) };
 
         let slow_write = self.slow_election().filter(|_| !pre_votes.is_alone());
-        let can_be_won = |open: &Candidacy| !tally.granting.iter().any(|voter| open.denying.contains(voter));
         let candidacy = match (open.take().filter(|open| open.election == before), slow_write) {
-            (Some(open), _) if slow_write.is_some() || can_be_won(&open) => Some(open),
+            (Some(open), _) if slow_write.is_some() || !open.was_denied => Some(open),
             (_, Some(write)) => return self.lose(QuorumError::SlowDisk { write }),
             (_, None) => self.vote_for_itself(next_epoch, &pre_votes).await?,
         };
@@ -63,7 +64,7 @@ impl Member {
         let Some(votes) = pre_votes.votes(candidacy.election) else { return Ok(None) };
         let Some(tally) = votes.run(&mut ask).await? else { return Ok(None) };
         if !votes.is_won(&tally) {
-            *open = Some(Candidacy { denying: tally.denying.clone(), ..candidacy });
+            *open = Some(Candidacy { was_denied: !tally.denying.is_empty(), ..candidacy });
             return self.lose(votes.explain_loss(tally));
         }
         Leadership::begin(self, &candidacy, &tally.granting).await
@@ -87,7 +88,7 @@ impl Member {
         &self,
         election: Election,
         ask: &mut impl FnMut(VoteRequest) -> F,
-    ) -> Result<Option<(Round<'_>, Tally)>, EngineError>
+    ) -> Result<Option<Round<'_>>, EngineError>
     where
         F: Future<Output = Result<Answer<VoteRequest, bool>, E>>,
     {
@@ -101,7 +102,7 @@ impl Member {
 
         while let Some(tally) = round.run(ask).await? {
             if round.is_won(&tally) {
-                return Ok(Some((round, tally)));
+                return Ok(Some(round));
             }
             if round.needs_all || !tally.missing.is_empty() {
                 return self.lose(round.explain_loss(tally));
@@ -116,7 +117,9 @@ impl Member {
     async fn check_may_lead_alone(&self) -> Result<(), EngineError> {
         // It has met other voters, and its log may lack the records that have added them.
         if self.log().new_voter_mark().is_some() {
-            return Err(QuorumError::NewVoter { node: self.id(), missing: Vec::new() }.into());
+            return Err(
+                QuorumError::NewVoter { node: self.id(), denying: Vec::new(), missing: Vec::new() }.into()
+            );
         }
         if self.ends().end == Offset::ZERO && self.inner.contact.lock().has_met_other_voter_set {
             return Err(self.other_voter_set().into());
@@ -140,7 +143,7 @@ impl Member {
         let election = self.election();
         let is_candidate =
             outcome == VoteOutcome::Granted && election.epoch == epoch && election.leader.is_none();
-        Ok(is_candidate.then_some(Candidacy { election, since, denying: Vec::new() }))
+        Ok(is_candidate.then_some(Candidacy { election, since, was_denied: false }))
     }
 
     /// A loss is an error only if the operator may have to act.

@@ -3,9 +3,9 @@
 use super::error::QuorumError;
 use super::member::Member;
 use crate::node::Listener;
+use crate::node::loopback::is_local;
 use crate::values::ids::{Endpoint, NodeId, Voter};
 use std::collections::BTreeSet;
-use std::net::IpAddr;
 
 impl Member {
     /// The addresses of this controller, for [`add_voter`](super::Leadership::add_voter). A listener without a host is left out.
@@ -17,11 +17,12 @@ impl Member {
     }
 
     /// The entry of this voter with its configured addresses, which a new leader stores, as in Kafka. A
-    /// listener that only binds to all interfaces, or to any port, keeps its stored address.
+    /// listener keeps its stored address if other machines could not use the configured one.
     pub(super) fn configured_entry(&self) -> Option<Voter> {
         let stored = self.own_entry(&self.voters())?.clone();
         let mut configured = self.endpoints();
-        configured.retain(|endpoint| is_complete(endpoint) && !is_wildcard(endpoint));
+        let is_remote = stored.endpoints.iter().any(|endpoint| !is_local(&endpoint.host));
+        configured.retain(|endpoint| is_complete(endpoint) && !(is_remote && is_local(&endpoint.host)));
 
         let names = self.config().controller_listener_names().iter();
         let known = || configured.iter().chain(&stored.endpoints);
@@ -52,8 +53,4 @@ impl Member {
 
 fn is_complete(endpoint: &Endpoint) -> bool {
     !endpoint.host.is_empty() && endpoint.port != 0
-}
-
-fn is_wildcard(endpoint: &Endpoint) -> bool {
-    endpoint.host.parse().is_ok_and(|address: IpAddr| address.is_unspecified())
 }

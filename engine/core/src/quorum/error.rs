@@ -47,11 +47,15 @@ pub enum QuorumError {
     #[non_exhaustive]
     NotAVoter { node: NodeId },
     #[error(
-        "node {node} may have forgotten votes or records, after its format or the loss of its quorum-state, so it counts only in an election by all voters{}; start the other voters. Only if they are lost for good, or have lost their records, the cluster needs `kraftlog restore`",
-        clause(", and has no answer of", missing)
+        "node {node} may have forgotten votes or records, after its format or the loss of its quorum-state, so it counts only in an election by all voters{}{}. Only if voters are lost for good, or most have lost their records, the cluster needs `kraftlog restore`",
+        clause("; start the missing voters", missing),
+        clause(
+            "; wait for a leader, because these voters have one, have a longer log, or are new and need an upgrade from 0.1.3:",
+            denying
+        )
     )]
     #[non_exhaustive]
-    NewVoter { node: NodeId, missing: Vec<NodeId> },
+    NewVoter { node: NodeId, denying: Vec<NodeId>, missing: Vec<NodeId> },
     #[error(
         "this node has no records, so it needs the votes of all voters, but lacks those of {}; start all voters, and check that they have the same first voters and cluster id",
         list(missing)
@@ -177,7 +181,13 @@ pub enum QuorumError {
         list(voters)
     )]
     #[non_exhaustive]
-    MajorityLost { voters: Vec<NodeId> },
+    RecordsLost { voters: Vec<NodeId> },
+    #[error(
+        "this election needs the voters {}, but they answer with another directory or id; check their addresses and mounts. If their disks are lost, and the others elect no leader, stop all voters, keep their directories, and run `kraftlog restore` with the newest copy of the log",
+        list(voters)
+    )]
+    #[non_exhaustive]
+    VotersReplaced { voters: Vec<NodeId> },
     #[error(
         "this node was not elected{}{}",
         clause("; check the process, the disk, and the address of the missing voters", missing),
@@ -225,7 +235,8 @@ impl QuorumError {
             | E::ChangePending
             | E::NotFetching { .. }
             | E::NewVoter { .. }
-            | E::MajorityLost { .. }
+            | E::RecordsLost { .. }
+            | E::VotersReplaced { .. }
             | E::NotElected { .. }
             | E::NotServed { .. }
             | E::SlowDisk { .. }

@@ -89,7 +89,7 @@ async fn serve(
 
     match request.wanted {
         Wanted::Records { position, high_watermark } => {
-            let limit = || log.limit_for(request.replica);
+            let limit = || log.fetch_end_max(request.replica);
 
             // If this fetch raises the high watermark, that is news also for a follower that does not tell its own.
             let known = high_watermark.clamp(FetchAnswer::NO_HIGH_WATERMARK, committed_before);

@@ -4,7 +4,7 @@ use super::draft::Draft;
 use super::error::QuorumError;
 use super::member::{Candidacy, Member};
 use super::messages::{BeginEpochRequest, EndEpochRequest};
-use super::slow_disks::Checks;
+use super::quorum_check::Checks;
 use super::term::Term;
 use crate::contents::observed::Watch;
 use crate::contents::replicas::Replicas;
@@ -85,15 +85,16 @@ impl Leadership {
             member: member.clone(),
             term: Term { log: log.clone(), epoch },
             phase: Mutex::new(Phase::Elected),
-            checks: Mutex::new(Checks::new(member)),
+            checks: Mutex::default(),
             activation: futures_util::lock::Mutex::new(()),
             _watch: log.watch(),
         };
+        let end = log.end_offset();
         if let Err(error) = log.become_leader(epoch, &own_entry, granting).await {
             return if log.has_passed(epoch) { Ok(None) } else { Err(error.into()) };
         }
 
-        inner.checks.lock().begin(member, candidacy.since);
+        *inner.checks.lock() = Checks::new(member, candidacy.since, end);
         member.inner.contact.lock().obstacle = None;
         Ok(Some(Leadership { inner: Arc::new(inner) }))
     }
@@ -177,7 +178,9 @@ impl Leadership {
     /// - one write of this node has been waiting for the disk, for at least half a second;
     /// - or, for as long, no majority has stored any of the records that wait.
     ///
-    /// If the disks of all nodes are slow, the next leader waits longer, for up to five minutes.
+    /// All disks may be slow. So after an election of several seconds, or if this node has last stepped down
+    /// because of a disk, it skips checks for up to five minutes at a time. Its first quick commit ends that.
+    /// While [`activate`](Leadership::activate) waits for the loader, a check tests the disk with a small write.
     ///
     /// # Errors
     /// The leadership is over.

@@ -44,6 +44,8 @@ pub(super) struct Inner {
     /// The locks of the directories, unless the program keeps them.
     node: Mutex<Option<Node>>,
     pub(super) contact: Mutex<Contact>,
+    /// How long this node had waited when it stepped down because of a disk; see `quorum_check.rs`.
+    pub(super) waited_for_disk: Mutex<Option<Duration>>,
     /// A campaign holds this lock. It leaves its candidacy here if it has lost the round of votes.
     pub(super) campaign: futures_util::lock::Mutex<Option<Candidacy>>,
 }
@@ -53,8 +55,8 @@ pub(super) struct Candidacy {
     pub(super) election: Election,
     /// When it began to store that vote.
     pub(super) since: Duration,
-    /// The voters that have denied their votes in the last round.
-    pub(super) denying: Vec<NodeId>,
+    /// A voter has denied its vote in the last round.
+    pub(super) was_denied: bool,
 }
 
 /// What the node has heard of the others since its start. A voter grants no pre-vote while its leader is known to be alive.
@@ -66,14 +68,16 @@ pub(super) struct Contact {
     pub(super) resigned: Option<Epoch>,
     /// A node has refused this one because of its static voters.
     pub(super) has_met_other_voter_set: bool,
-    /// The last epoch that this node has begun to store because another one has named it.
+    /// The newest epoch that this node has begun to store because another one has named it.
     pub(super) newest_epoch: Epoch,
     pub(super) obstacle: Option<QuorumError>,
-    /// For how long this node waits for the disks as a leader; see `slow_disks.rs`.
-    pub(super) grace: Duration,
 }
 
 impl Contact {
+    fn hear_of(&mut self, epoch: Epoch) {
+        self.newest_epoch = self.newest_epoch.max(epoch);
+    }
+
     pub(super) fn has_leader_in(&self, epoch: Epoch) -> bool {
         self.heard.upgrade().as_deref() == Some(&epoch) && self.resigned != Some(epoch)
     }
@@ -119,6 +123,7 @@ impl Member {
             report,
             node: Mutex::new(None),
             contact: Mutex::default(),
+            waited_for_disk: Mutex::new(None),
             campaign: futures_util::lock::Mutex::new(None),
         };
 
@@ -218,8 +223,8 @@ impl Member {
         Ok(self.log().election_changed(seen).await?)
     }
 
-    /// Why this node has lost its last campaign, or why a leader refuses its fetches. `None` from the moment
-    /// at which it is elected or served. Each new reason is also a warning of `tracing`.
+    /// The last reason why this node has lost a campaign, or why a leader has refused its fetch. `None` from
+    /// the moment at which it is elected or served. Each new reason is also a warning of `tracing`.
     pub fn obstacle(&self) -> Option<QuorumError> {
         self.inner.contact.lock().obstacle.clone()
     }
@@ -269,7 +274,7 @@ impl Member {
             return false;
         }
 
-        // A new voter has no records of its own. It may be the first voter of that quorum, formatted as before.
+        // An only voter is new only after a format. It may be the first voter of that quorum, formatted as before.
         self.is_only_voter() && !self.is_new_voter()
     }
 
@@ -288,7 +293,7 @@ impl Member {
             return Ok(());
         }
 
-        self.inner.contact.lock().newest_epoch = epoch;
+        self.inner.contact.lock().hear_of(epoch);
         self.mark_before_first_epoch().await?;
         match self.log().change_vote(epoch, leader.map_or(VoteChange::Enter, VoteChange::Follow)).await {
             // Another task has stored a newer epoch meanwhile.

@@ -37,8 +37,8 @@ pub struct VoteRequest {
     /// The sender only asks whether it would get the vote.
     pub is_pre_vote: bool,
     /// The sender leads only if all voters take part. A [new voter](super::Member::is_new_voter) denies each
-    /// other candidate, so **the first election needs this field**. Kafka's message lacks it; for a Kafka
-    /// controller, it is false.
+    /// other candidate, except in a static quorum of two. So **the first election needs this field**. Kafka's
+    /// message lacks it; for a Kafka controller, it is false.
     pub needs_all: bool,
 }
 

@@ -3,7 +3,7 @@
 //! | type | use |
 //! | --- | --- |
 //! | [`Member`] | A started node. It answers each request, in any role, and [campaigns](Member::campaign). |
-//! | [`Leadership`] | The result of a campaign that a majority has granted. It appends records, and changes the voters. |
+//! | [`Leadership`] | The result of a campaign that was won. It appends records, and changes the voters. |
 //! | [`Follower`] | Gives the next fetch, and takes its answer. |
 //! | [`Subscription`] | The committed records, on any node. |
 //!
@@ -30,6 +30,7 @@ mod lost_log;
 mod member;
 mod messages;
 mod new_voter;
+mod quorum_check;
 mod round;
 mod slow_disks;
 mod subscription;

@@ -17,6 +17,7 @@ use crate::contents::vote::{Forgotten, NewVoterMark};
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::vote::QuorumWriteError;
 use crate::values::position::EpochEnd;
+use crate::values::target::target;
 
 impl Member {
     /// True from the format of a controller until it has voted in the first election of its cluster, has
@@ -36,7 +37,11 @@ impl Member {
             // The majority of two is all, also for a candidate that does not say so, such as Kafka's.
             return Ok(!self.is_new_voter() || self.is_static_voter_among(2));
         }
-        if self.abstains(request.position) { Err(Refusal::Abstains) } else { Ok(true) }
+        if !self.abstains(request.position) {
+            return Ok(true);
+        }
+        // What it has fetched so far may be the last copy, if another voter has lost records unnoticed.
+        if request.position.is_behind(self.log().position()) { Ok(false) } else { Err(Refusal::Abstains) }
     }
 
     /// True if this node cannot know whether a candidate with this log has all committed records. An empty
@@ -48,10 +53,13 @@ impl Member {
     /// To be called at the start.
     pub(super) async fn mark_what_was_lost(&self) -> Result<(), QuorumWriteError> {
         let (log, report) = (self.log(), self.open_report());
+        let is_unknown = log.new_voter_mark() == Some(Forgotten::Unknown);
 
-        // Version 0.1.3 writes the mark for the votes also after a format.
-        if log.new_voter_mark().is_some() && report.end == Offset::ZERO {
-            log.mark_new_voter(NewVoterMark::Set(Forgotten::Records)).await?;
+        if is_unknown && report.end == Offset::ZERO {
+            return log.mark_new_voter(NewVoterMark::Set(Forgotten::Records)).await;
+        }
+        if is_unknown {
+            tracing::warn!(target: target!(), "version 0.1.3 has marked this voter as new, and it counts as one that has lost only its vote; if its disk was replaced, and another one is lost, stop it and run `kraftlog restore`");
         } else if report.outdated_vote.is_some() && self.may_vote() && !self.is_only_voter() {
             log.mark_new_voter(NewVoterMark::Set(Forgotten::Votes)).await?;
         }

@@ -2,9 +2,10 @@
 //!
 //! **A candidate needs a majority of voters that are not new, or all voters.** Its request says which, and a
 //! new voter denies the first kind. If all voters take part, none has a better log or leads an older epoch
-//! any more, so forgotten votes do no harm.
+//! any more, so forgotten votes do no harm. The limit is an epoch that only another node remembers, such as
+//! an observer. As in Kafka, that epoch can get a second leader.
 //!
-//! Lost records do. A voter that may have lost them *abstains*: it enters the epoch, and gives no vote. The
+//! Lost records do harm. A voter that may have lost them *abstains*: it enters the epoch, and gives no vote. The
 //! votes must then include one of each majority that can have committed a record. In a dynamic quorum, that
 //! may be a majority of the next voter set, which the candidate does not know.
 
@@ -41,6 +42,8 @@ pub(super) struct Tally {
     abstaining: Vec<NodeId>,
     /// They have not answered, or have refused the request itself.
     pub(super) missing: Vec<NodeId>,
+    /// How many of the missing ones have another directory or id than the voter that was asked.
+    replaced: usize,
 }
 
 impl<'a> Round<'a> {
@@ -110,15 +113,17 @@ impl<'a> Round<'a> {
 
     /// Why the round was not won.
     pub(super) fn explain_loss(&self, tally: Tally) -> QuorumError {
-        let Tally { mut denying, mut abstaining, mut missing, .. } = tally;
+        let Tally { mut denying, mut abstaining, mut missing, replaced, .. } = tally;
         [&mut denying, &mut abstaining, &mut missing].into_iter().for_each(|ids| ids.sort_unstable());
 
         if denying.is_empty() && missing.is_empty() {
-            QuorumError::MajorityLost { voters: abstaining }
+            QuorumError::RecordsLost { voters: abstaining }
         } else if denying.is_empty() && self.begins_cluster() {
             QuorumError::NeedsAllVoters { missing }
+        } else if denying.is_empty() && replaced == missing.len() {
+            QuorumError::VotersReplaced { voters: missing }
         } else if self.member.is_new_voter() {
-            QuorumError::NewVoter { node: self.member.id(), missing }
+            QuorumError::NewVoter { node: self.member.id(), denying, missing }
         } else {
             QuorumError::NotElected { denying, missing }
         }
@@ -179,6 +184,7 @@ impl<'a> Round<'a> {
             _ => &mut tally.missing,
         };
         voters.push(answer.from);
+        tally.replaced += usize::from(answer.result == Err(Refusal::OtherVoter));
     }
 
     fn request_for(&self, voter: ReplicaKey) -> VoteRequest {

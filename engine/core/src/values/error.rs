@@ -15,7 +15,7 @@ pub enum ErrorKind {
     Invalid,
     /// The call is understood and refused, because it could lose or mix data. Missing permissions have this kind, too.
     Refused,
-    /// Bytes on disk or from the leader are damaged, or the disk has reported an error.
+    /// Bytes on disk or from the leader are damaged, files are lost, or the disk has reported an error.
     Corrupt,
     /// The log is fenced or closed, and writes nothing more. Open it again.
     Fenced,

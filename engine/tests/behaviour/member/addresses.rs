@@ -31,11 +31,12 @@ fn stored(node: &Member, voter: usize) -> String {
 }
 
 on_every_backend! {
-    fn a_new_leader_stores_its_configured_addresses_but_no_wildcard(place: &Place) {
+    fn a_new_leader_stores_its_configured_addresses_if_others_can_use_them(place: &Place) {
         let mut one = dynamic(place, 1, 1);
         for (configured, expected) in [
             ("CONTROLLER://moved:1", "CONTROLLER://moved:1"),
             ("CONTROLLER://0.0.0.0:1,SECURE://moved:2", "CONTROLLER://moved:1,SECURE://moved:2"),
+            ("SECURE://localhost:3", "SECURE://moved:2"),
             ("SECURE://[::]:2", "SECURE://moved:2"),
             ("CONTROLLER://:1", "SECURE://moved:2"),
         ] {

@@ -2,6 +2,7 @@
 
 use super::nodes::*;
 use crate::support::Place;
+use futures_util::future::try_join;
 use kraftlog::prelude::*;
 use kraftlog::quorum::{Answer, QuorumError, Refusal, VoteRequest};
 use std::future::ready;
@@ -27,7 +28,7 @@ async fn expect_recovery(leader: &Member, others: &[&Member]) {
 }
 
 fn has_lost(result: Result<Option<Leadership>, EngineError>, ids: [i32; 2]) -> bool {
-    matches!(retry(result), QuorumError::MajorityLost { voters, .. } if voters == ids.map(NodeId))
+    matches!(retry(result), QuorumError::RecordsLost { voters, .. } if voters == ids.map(NodeId))
 }
 
 on_every_backend! {
@@ -38,7 +39,8 @@ on_every_backend! {
             place.run(async {
                 let lacking = retry(try_campaign(&two, &[&behind]).await);
                 assert!(matches!(lacking, QuorumError::NewVoter { missing, .. } if missing == [one.id()]));
-                assert!(try_campaign(&behind, &[&one, &two]).await.is_err());
+                let denied = retry(try_campaign(&behind, &[&one, &two]).await).to_string();
+                assert!(denied.contains("a longer log") && !denied.contains("start the"), "{denied}");
 
                 let _leadership = campaign(&two, &[&one, &behind]).await.unwrap();
                 expect_recovery(&two, &[&one, &behind]).await;
@@ -110,6 +112,42 @@ on_every_backend! {
 
         let empty = voter(place, 1, 3);
         assert!(place.run(empty.campaign(without_pre_votes)).is_err() && empty.is_new_voter());
+    }
+
+    fn the_survivor_of_two_replaced_directories_is_led_to_a_restore(place: &Place) {
+        let ([one, ..], _) = three_with_a_topic(place, true);
+        let [two, three] = [2, 3].map(|id| dynamic(place, id, 0));
+
+        let refused = retry(place.run(try_campaign(&one, &[&two, &three]))).to_string();
+        assert!(refused.contains("[2, 3]") && refused.contains("`kraftlog restore`"), "{refused}");
+    }
+
+    fn a_candidate_asks_again_in_its_epoch_until_a_voter_denies(place: &Place) {
+        let ([one, two, _], _) = three_with_a_topic(place, false);
+        for (is_denied, epoch) in [(false, 2), (true, 2), (false, 3)] {
+            // Only the third voter answers pre-votes, and only the second one votes.
+            let lost = one.campaign(|request| {
+                ready(match (request.is_pre_vote, request.voter.id == two.id()) {
+                    (true, false) => granted(request),
+                    (false, true) if is_denied => granted(request).map(|answer| Answer { result: Ok(false), ..answer }),
+                    _ => Err(()),
+                })
+            });
+            assert!(place.run(lost).unwrap().is_none());
+            assert_eq!(one.election().epoch, Epoch(epoch));
+        }
+    }
+
+    fn a_leader_that_is_named_twice_at_once_is_stored_once(place: &Place) {
+        let ([one, two, _], _) = three_with_a_topic(place, false);
+        place.run(async {
+            let _leadership = elect(&one, &[&two]).await;
+            let answer = ask(&one, &two.follower(), 1).await;
+            let before = two.metrics().files_replaced();
+
+            try_join(two.learn(&answer), two.learn(&answer)).await.unwrap();
+            assert_eq!(two.metrics().files_replaced(), before + 1);
+        });
     }
 
     fn a_lost_campaign_names_the_voters(place: &Place) {

@@ -140,21 +140,21 @@ fn lose_several(seed: u64) -> usize {
             return elections;
         }
 
+        let is_lost = if is_dynamic { count - lost < majority } else { lost >= majority };
         rng.shuffle(&mut nodes);
         let try_all =
             |at: usize| Some((at, place.run(try_campaign(&nodes[at], &Vec::from_iter(&nodes))).ok()??));
         // The first campaign of a node may only tell it the last epoch.
         let Some((at, next)) = (0..count).chain(0..count).find_map(try_all) else {
-            let is_lost = if is_dynamic { count - lost < majority } else { lost >= majority };
             let is_told =
-                nodes.iter().any(|node| matches!(node.obstacle(), Some(QuorumError::MajorityLost { .. })));
+                nodes.iter().any(|node| matches!(node.obstacle(), Some(QuorumError::RecordsLost { .. })));
             assert!(is_lost && is_told, "seed {seed}: nobody is elected after {lost} lost disks of {count}");
             return elections;
         };
 
         nodes.swap(0, at);
         leadership = next;
-        assert!(lost < majority, "seed {seed}: a leader is elected after {lost} lost disks of {count}");
+        assert!(!is_lost, "seed {seed}: a leader is elected after {lost} lost disks of {count}");
 
         place.run(fetch_in_turn(&nodes[0], &Vec::from_iter(&nodes[1..])));
         assert!(!nodes.iter().any(Member::is_new_voter), "seed {seed}");

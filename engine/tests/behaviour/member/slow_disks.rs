@@ -169,3 +169,45 @@ fn a_leader_whose_activation_waits_finds_out_that_its_disk_hangs() {
         assert!(matches!(refusal(checked), QuorumError::LeaderCannotStore { .. }));
     });
 }
+
+#[test]
+fn a_node_takes_no_part_in_an_election_during_a_slow_write_but_at_once_after_it() {
+    let quorum = Running::new(1, 3);
+    let (one, two) = (&quorum.nodes[0], &quorum.nodes[1]);
+    quorum.place.run(async {
+        let leadership = lead(one, &[two]).await;
+        quorum.delay(0, SLOW_SEGMENTS);
+        let _ = leadership.append([topic("a")]).unwrap();
+        one.unchecked_log().flush().await.unwrap();
+        let _ = leadership.append([topic("b")]).unwrap();
+        while_fetching(one, &[two], quorum.sleep(1000)).await;
+        drop(leadership);
+
+        assert!(campaign(two, &[one]).await.is_none() && campaign(one, &[two]).await.is_none());
+        assert!(matches!(one.obstacle(), Some(QuorumError::SlowDisk { .. })));
+
+        quorum.delay(0, Delay::default());
+        one.unchecked_log().flush().await.unwrap();
+        assert!(campaign(one, &[two]).await.is_some());
+    });
+}
+
+#[test]
+fn an_election_that_has_waited_for_the_network_is_no_excuse_for_a_hung_disk() {
+    let quorum = Running::new(1, 3);
+    let (one, two) = (&quorum.nodes[0], &quorum.nodes[1]);
+    quorum.place.run(async {
+        drop(lead(one, &[two]).await);
+        let late = one.campaign(async |request| {
+            quorum.sleep(100_000).await;
+            granted(request)
+        });
+        quorum.delay(0, Delay { name: ".log", ..HANGS });
+        let leadership = late.await.unwrap().unwrap();
+
+        quorum.sleep(100).await;
+        leadership.check_quorum().unwrap();
+        quorum.sleep(3000).await;
+        assert!(matches!(refusal(leadership.check_quorum()), QuorumError::LeaderCannotStore { .. }));
+    });
+}

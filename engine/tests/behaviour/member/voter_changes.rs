@@ -60,7 +60,7 @@ on_every_backend! {
             catch_up(&one, &two).await;
 
             drop(leadership);
-            assert!(campaign(&one, &[&three, &two_with_new_disk]).await.is_none());
+            assert!(matches!(retry(try_campaign(&one, &[&three, &two_with_new_disk]).await), QuorumError::VotersReplaced { .. }));
 
             // As the refusal has advised.
             lead(&two, &[&one]).await.remove_voter(NodeId(1)).await.unwrap().committed().await.unwrap();

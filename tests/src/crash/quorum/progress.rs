@@ -8,6 +8,7 @@
 //! - During a change of the voters, the healed nodes are a majority of the old set and of the new one.
 //! - A healed node need not have the appends of a leader that it cannot reach, if that leader commits with
 //!   others. Nor need an observer in a higher epoch, which reports that. Kafka has both limits, too.
+//! - Several voters lose `quorum-state` only after a commit of the newest leader.
 
 use super::cluster::Cluster;
 use super::disk_fault::DiskFault;
@@ -33,11 +34,7 @@ impl Cluster {
             _ => {}
         }
 
-        let faulty = self.choose_faulty();
-        faulty.iter().for_each(|id| self.break_for_ever(*id));
-        if self.rng.bool() {
-            self.lose_campaign()?;
-        }
+        let faulty = if self.rng.u8(..6) == 0 { self.lose_campaigns()? } else { self.break_minority() };
         self.join_network();
         self.expect_appends(&faulty)?;
 
@@ -93,14 +90,33 @@ impl Cluster {
         Ok(())
     }
 
-    /// One node may win the pre-votes, and so get ahead of the leader. All other requests for votes are lost.
-    fn lose_campaign(&mut self) -> Result<(), String> {
-        self.world.only_pre_votes_of.set(Some(NodeId(self.rng.i32(0..self.world.setup.nodes))));
-        self.end_all_timers();
-        self.run_for(TIMEOUT_MS / 2)?;
+    /// The faulty nodes, which this returns, only cannot connect to others. Then a few nodes may win the
+    /// pre-votes, and so get ahead of the leader. All other requests for votes are lost.
+    fn lose_campaigns(&mut self) -> Result<BTreeSet<NodeId>, String> {
+        self.join_network();
+        self.world.has_clients.set(false);
+        self.run_for(3 * TIMEOUT_MS)?;
+
+        let (faulty, setup) = (self.choose_faulty(), self.world.setup);
+        for id in &faulty {
+            self.world.lost_requests.borrow_mut().extend(setup.ids().map(|other| (*id, other)));
+        }
+        for _ in 0..3 {
+            self.world.only_pre_votes_of.set(Some(NodeId(self.rng.i32(0..setup.nodes))));
+            self.end_all_timers();
+            self.run_for(TIMEOUT_MS / 4)?;
+        }
 
         self.world.only_pre_votes_of.set(None);
-        Ok(())
+        self.world.has_clients.set(true);
+        Ok(faulty)
+    }
+
+    /// Returns the faulty nodes.
+    fn break_minority(&mut self) -> BTreeSet<NodeId> {
+        let faulty = self.choose_faulty();
+        faulty.iter().for_each(|id| self.break_for_ever(*id));
+        faulty
     }
 
     /// As many nodes as the others can do without; often with the leader.
