@@ -215,7 +215,8 @@ impl Member {
     }
 
     /// Waits until the [`election`](Member::election) differs from `seen`, and returns it. Use it to stop a fetch from an old leader, and to
-    /// restart your election timer after a vote.
+    /// restart your election timer after a vote. Limit such restarts while no leader serves this node:
+    /// otherwise two nodes that nobody can reach can lead in turn for ever.
     ///
     /// # Errors
     /// The log is closed or fenced.
