@@ -170,7 +170,8 @@ pub enum ReplayError {
         #[source]
         cause: DecodeError,
     },
-    /// The log is fenced. Unless a lane has panicked, everything that is committed and durable here was returned.
+    /// The log is fenced. Unless a lane has panicked, everything that is committed and durable here
+    /// was returned.
     #[error(transparent)]
     Fenced(#[from] Fenced),
     /// The log is closed.

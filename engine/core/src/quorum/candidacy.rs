@@ -98,6 +98,8 @@ impl Member {
             self.check_may_lead_alone().await?;
         } else if let Some(write) = self.slow_write() {
             return self.lose(QuorumError::SlowDisk { write });
+        } else if self.inner.contact.lock().leave_out_campaign(election.epoch) {
+            return Ok(None);
         }
 
         while let Some(tally) = round.run(ask).await? {

@@ -36,7 +36,8 @@ impl Member {
         Some(if is_same || endpoints.is_empty() { stored } else { Voter { endpoints, ..stored } })
     }
 
-    /// A Kafka node stops if a voter has no endpoint for its listener. As in Kafka, the leader asks for its own.
+    /// A Kafka node stops if a voter has no endpoint for its listener. As in Kafka, the leader
+    /// asks only for its own.
     pub(super) fn check_endpoints(&self, node: NodeId, endpoints: &[Endpoint]) -> Result<(), QuorumError> {
         let voters = self.voters();
         let own = self.own_entry(&voters).and_then(|own| self.config().controller_endpoint(&own.endpoints));

@@ -12,7 +12,6 @@ use crate::error::EngineError;
 use crate::sync::Mutex;
 use crate::values::election::ReplicaKey;
 use crate::values::ids::{Epoch, Leader, NodeId, Offset};
-use crate::values::target::target;
 use futures_util::future::{Either, select};
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_image::Image;
@@ -180,7 +179,7 @@ impl Leadership {
     ///
     /// All disks may be slow. So after an election of several seconds, or if this node has last stepped down
     /// because of a disk, it skips checks for up to five minutes at a time. Its first quick commit ends that.
-    /// While [`activate`](Leadership::activate) waits for the loader, a check tests the disk with a small write.
+    /// While [`activate`](Leadership::activate) waits for the loader, a check tests the disk with a write.
     ///
     /// # Errors
     /// The leadership is over.
@@ -191,7 +190,7 @@ impl Leadership {
         let reason = self.inner.checks.lock().run(self.member(), term)?;
         if let Some(reason) = reason {
             term.end();
-            tracing::warn!(target: target!(), "{reason}");
+            self.member().note_obstacle(reason.clone());
             return Err(reason.into());
         }
 

@@ -59,7 +59,9 @@ pub(super) struct Candidacy {
     pub(super) was_denied: bool,
 }
 
-/// What the node has heard of the others since its start. A voter grants no pre-vote while its leader is known to be alive.
+/// What the node remembers of its messages with the others since its start.
+///
+/// A voter grants no pre-vote while its leader is known to be alive.
 #[derive(Default)]
 pub(super) struct Contact {
     /// The epoch whose leader has answered a follower that still exists.
@@ -70,10 +72,19 @@ pub(super) struct Contact {
     pub(super) has_met_other_voter_set: bool,
     /// The newest epoch that this node has begun to store because another one has named it.
     pub(super) newest_epoch: Epoch,
+    /// How many campaigns the node leaves out in this epoch, which it has led.
+    pub(super) leaves_out: (Epoch, u32),
     pub(super) obstacle: Option<QuorumError>,
 }
 
 impl Contact {
+    /// True if the node leaves this campaign out.
+    pub(super) fn leave_out_campaign(&mut self, epoch: Epoch) -> bool {
+        let (led, count) = self.leaves_out;
+        self.leaves_out = (led, count.saturating_sub(1));
+        led == epoch && count > 0
+    }
+
     fn hear_of(&mut self, epoch: Epoch) {
         self.newest_epoch = self.newest_epoch.max(epoch);
     }
@@ -224,8 +235,8 @@ impl Member {
         Ok(self.log().election_changed(seen).await?)
     }
 
-    /// The last reason why this node has lost a campaign, or why a leader has refused its fetch. `None` from
-    /// the moment at which it is elected or served. Each new reason is also a warning of `tracing`.
+    /// The last reason why this node has lost a campaign or a `check_quorum`, or why a leader has refused its
+    /// fetch. `None` as soon as it is elected or served. Each new reason is also a warning of `tracing`.
     pub fn obstacle(&self) -> Option<QuorumError> {
         self.inner.contact.lock().obstacle.clone()
     }

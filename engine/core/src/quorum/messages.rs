@@ -114,7 +114,8 @@ pub enum Wanted {
 pub(super) const NEW_VOTER: Offset = Offset(-2);
 
 /// The answer to a fetch, from a node without a leader that has heard of a newer epoch, but has not stored it.
-/// A broker of Kafka then asks another voter. After `NotLeader`, it would stay while this disk hangs or is full.
+/// A broker of Kafka then asks another voter. After `NotLeader`, it would stay while this disk
+/// hangs or is full.
 pub(super) const BROKER_NOT_AVAILABLE: Refusal = Refusal::Code(8);
 
 /// What a leader sends for a [`FetchRequest`].

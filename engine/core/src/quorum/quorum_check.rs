@@ -6,6 +6,9 @@
 //! If all disks are slow, the next leader is no better. So a leader has a *grace*, for which it waits at
 //! least: for its own disk if that was slow at the election, for the others if the election was slow, and
 //! for both if it has stepped down because of a disk before. The first quick commit ends each grace.
+//!
+//! If too few followers store, the fault may be in the leader's own links, and its next grace would only make
+//! the outage longer. So it leaves out its next campaigns, and another node can win.
 
 use super::error::QuorumError;
 use super::member::Member;
@@ -17,6 +20,8 @@ use std::time::Duration;
 
 /// A grace is this many times as long as the wait that has caused it.
 const GRACE_FACTOR: u32 = 4;
+/// The timers of the followers end meanwhile, also if they split their votes once.
+const CAMPAIGNS_LEFT_OUT: u32 = 3;
 
 /// What a leader remembers from one check to the next.
 #[derive(Default)]
@@ -98,6 +103,7 @@ impl Checks {
             return Ok(None);
         }
         *member.inner.waited_for_disk.lock() = Some(period);
+        member.inner.contact.lock().leaves_out = (epoch, CAMPAIGNS_LEFT_OUT);
         Ok(Some(QuorumError::MajorityCannotStore { epoch, end }))
     }
 }

@@ -5,9 +5,9 @@
 //! any more, so forgotten votes do no harm. The limit is an epoch that only another node remembers, such as
 //! an observer. As in Kafka, that epoch can get a second leader.
 //!
-//! Lost records do harm. A voter that may have lost them *abstains*: it enters the epoch, and gives no vote. The
-//! votes must then include one of each majority that can have committed a record. In a dynamic quorum, that
-//! may be a majority of the next voter set, which the candidate does not know.
+//! Lost records do harm. A voter that may have lost them *abstains*: it enters the epoch, and gives no vote.
+//! The votes must then include one of each majority that can have committed a record. In a dynamic quorum,
+//! that may be a majority of the next voter set, which the candidate does not know.
 
 use super::error::QuorumError;
 use super::member::Member;
