@@ -12,7 +12,6 @@ use tokio::time::{Instant, sleep, timeout_at};
 pub(crate) async fn follow_until_elected(voter: &Voter) -> Result<Leadership> {
     let mut resignations = voter.resignation.subscribe();
     let mut last_lost = None;
-    let mut waits_since = Instant::now();
     loop {
         let election = voter.member.election();
         let mut patience = random_election_timeout(voter);
@@ -22,15 +21,12 @@ pub(crate) async fn follow_until_elected(voter: &Voter) -> Result<Leadership> {
         }
 
         tokio::select! {
-            // A vote or a new leader restarts the timers. Without a limit, two nodes that nobody can reach
-            // would lead in turn.
+            // A vote or a new leader restarts the timers.
             changed = voter.member.election_changed(election) => {
                 changed?;
-                if waits_since.elapsed() < 2 * (voter.config.fetch_timeout + voter.config.election_timeout) {
-                    continue;
-                }
+                continue;
             }
-            silence = fetch_until_silence(voter, patience, &mut waits_since) => silence?,
+            silence = fetch_until_silence(voter, patience) => silence?,
             turn = turn_after_resignation(&mut resignations, election.epoch) => turn?,
         }
 
@@ -47,11 +43,11 @@ pub(crate) async fn follow_until_elected(voter: &Voter) -> Result<Leadership> {
             Err(error) if error.kind() == ErrorKind::Retry => eprintln!("cannot campaign: {error:#}"),
             Err(error) => return Err(error.into()),
         }
-        (last_lost, waits_since) = (Some(election), Instant::now());
+        last_lost = Some(election);
     }
 }
 
-async fn fetch_until_silence(voter: &Voter, patience: Duration, waits_since: &mut Instant) -> Result<()> {
+async fn fetch_until_silence(voter: &Voter, patience: Duration) -> Result<()> {
     let voters = voter.config.node.static_voters().iter().map(|one| one.id);
     let others: Vec<_> = voters.filter(|id| *id != voter.member.id()).collect();
     let mut follower = voter.member.follower();
@@ -66,8 +62,7 @@ async fn fetch_until_silence(voter: &Voter, patience: Duration, waits_since: &mu
 
         match async { anyhow::Ok(follower.apply(answer?).await?) }.await {
             Ok(true) => {
-                *waits_since = Instant::now();
-                deadline = *waits_since + voter.config.fetch_timeout;
+                deadline = Instant::now() + voter.config.fetch_timeout;
                 last_error = None;
                 continue;
             }

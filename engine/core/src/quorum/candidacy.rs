@@ -98,8 +98,8 @@ impl Member {
             self.check_may_lead_alone().await?;
         } else if let Some(write) = self.slow_write() {
             return self.lose(QuorumError::SlowDisk { write });
-        } else if self.inner.contact.lock().leave_out_campaign(election.epoch) {
-            return Ok(None);
+        } else if self.inner.setbacks.lock().leave_out_campaign(self.ends().high_watermark) {
+            return self.lose(QuorumError::OthersFirst);
         }
 
         while let Some(tally) = round.run(ask).await? {
@@ -152,7 +152,9 @@ impl Member {
     fn lose<T>(&self, reason: QuorumError) -> Result<Option<T>, EngineError> {
         self.note_obstacle(reason.clone());
         match reason {
-            QuorumError::NotElected { .. } | QuorumError::SlowDisk { .. } => Ok(None),
+            QuorumError::NotElected { .. } | QuorumError::SlowDisk { .. } | QuorumError::OthersFirst => {
+                Ok(None)
+            }
             reason => Err(reason.into()),
         }
     }

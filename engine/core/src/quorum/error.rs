@@ -208,6 +208,10 @@ pub enum QuorumError {
     #[non_exhaustive]
     SlowDisk { write: Duration },
     #[error(
+        "this node lets the others campaign first, because it could not commit as the leader; check that they can fetch from it"
+    )]
+    OthersFirst,
+    #[error(
         "this node has stopped leading epoch {epoch}, because a write to {} is not durable after {} ms; check that disk",
         dir.display(),
         write.as_millis()
@@ -240,6 +244,7 @@ impl QuorumError {
             | E::NotElected { .. }
             | E::NotServed { .. }
             | E::SlowDisk { .. }
+            | E::OthersFirst
             | E::NeedsAllVoters { .. }
             | E::DuplicateVoter { .. }
             | E::AheadOfLeader { .. }

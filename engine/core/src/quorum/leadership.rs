@@ -6,6 +6,7 @@ use super::member::{Candidacy, Member};
 use super::messages::{BeginEpochRequest, EndEpochRequest};
 use super::quorum_check::Checks;
 use super::term::Term;
+use crate::contents::log::Ends;
 use crate::contents::observed::Watch;
 use crate::contents::replicas::Replicas;
 use crate::error::EngineError;
@@ -88,11 +89,12 @@ impl Leadership {
             activation: futures_util::lock::Mutex::new(()),
             _watch: log.watch(),
         };
-        let end = log.end_offset();
+        let Ends { end, high_watermark, .. } = log.ends();
         if let Err(error) = log.become_leader(epoch, &own_entry, granting).await {
             return if log.has_passed(epoch) { Ok(None) } else { Err(error.into()) };
         }
 
+        member.inner.setbacks.lock().begin_leadership(high_watermark);
         *inner.checks.lock() = Checks::new(member, candidacy.since, end);
         member.inner.contact.lock().obstacle = None;
         Ok(Some(Leadership { inner: Arc::new(inner) }))

@@ -2,6 +2,7 @@
 
 use super::error::QuorumError;
 use super::messages::{Answer, Cluster, Refusal};
+use super::setbacks::Setbacks;
 use crate::contents::log::Ends;
 use crate::contents::vote::VoteChange;
 use crate::error::EngineError;
@@ -44,8 +45,7 @@ pub(super) struct Inner {
     /// The locks of the directories, unless the program keeps them.
     node: Mutex<Option<Node>>,
     pub(super) contact: Mutex<Contact>,
-    /// How long this node had waited when it stepped down because of a disk; see `quorum_check.rs`.
-    pub(super) waited_for_disk: Mutex<Option<Duration>>,
+    pub(super) setbacks: Mutex<Setbacks>,
     /// A campaign holds this lock. It leaves its candidacy here if it has lost the round of votes.
     pub(super) campaign: futures_util::lock::Mutex<Option<Candidacy>>,
 }
@@ -72,19 +72,10 @@ pub(super) struct Contact {
     pub(super) has_met_other_voter_set: bool,
     /// The newest epoch that this node has begun to store because another one has named it.
     pub(super) newest_epoch: Epoch,
-    /// How many campaigns the node leaves out in this epoch, which it has led.
-    pub(super) leaves_out: (Epoch, u32),
     pub(super) obstacle: Option<QuorumError>,
 }
 
 impl Contact {
-    /// True if the node leaves this campaign out.
-    pub(super) fn leave_out_campaign(&mut self, epoch: Epoch) -> bool {
-        let (led, count) = self.leaves_out;
-        self.leaves_out = (led, count.saturating_sub(1));
-        led == epoch && count > 0
-    }
-
     fn hear_of(&mut self, epoch: Epoch) {
         self.newest_epoch = self.newest_epoch.max(epoch);
     }
@@ -134,7 +125,7 @@ impl Member {
             report,
             node: Mutex::new(None),
             contact: Mutex::default(),
-            waited_for_disk: Mutex::new(None),
+            setbacks: Mutex::default(),
             campaign: futures_util::lock::Mutex::new(None),
         };
 
@@ -226,8 +217,7 @@ impl Member {
     }
 
     /// Waits until the [`election`](Member::election) differs from `seen`, and returns it. Use it to stop a fetch from an old leader, and to
-    /// restart your election timer after a vote. Limit such restarts while no leader serves this node:
-    /// otherwise two nodes that nobody can reach can lead in turn for ever.
+    /// restart your election timer after a vote.
     ///
     /// # Errors
     /// The log is closed or fenced.

@@ -16,7 +16,7 @@
 //! and offsets are those of the log.
 
 // It takes no lock of the log itself: `log/leader_steps.rs` and `log/member_steps.rs` have the steps for that.
-// A leadership may call the log while it has locked its phase or its checks.
+// A leadership may call the log while it has locked its phase, its checks, or the setbacks.
 
 mod candidacy;
 mod controller_rules;
@@ -32,6 +32,7 @@ mod messages;
 mod new_voter;
 mod quorum_check;
 mod round;
+mod setbacks;
 mod slow_disks;
 mod subscription;
 mod term;

@@ -6,9 +6,6 @@
 //! If all disks are slow, the next leader is no better. So a leader has a *grace*, for which it waits at
 //! least: for its own disk if that was slow at the election, for the others if the election was slow, and
 //! for both if it has stepped down because of a disk before. The first quick commit ends each grace.
-//!
-//! If too few followers store, the fault may be in the leader's own links, and its next grace would only make
-//! the outage longer. So it leaves out its next campaigns, and another node can win.
 
 use super::error::QuorumError;
 use super::member::Member;
@@ -20,8 +17,6 @@ use std::time::Duration;
 
 /// A grace is this many times as long as the wait that has caused it.
 const GRACE_FACTOR: u32 = 4;
-/// The timers of the followers end meanwhile, also if they split their votes once.
-const CAMPAIGNS_LEFT_OUT: u32 = 3;
 
 /// What a leader remembers from one check to the next.
 #[derive(Default)]
@@ -47,7 +42,7 @@ impl Checks {
         let election = at.saturating_sub(candidate_since);
         let slow_election = (election >= SLOW_WRITE * WRITES_OF_ELECTION).then_some(election);
 
-        let earlier = *member.inner.waited_for_disk.lock();
+        let earlier = member.inner.setbacks.lock().waited_for_disk;
         let grace =
             |waited: Option<Duration>| WAIT_MAX.min(waited.max(earlier).unwrap_or_default() * GRACE_FACTOR);
         Checks {
@@ -68,13 +63,13 @@ impl Checks {
         let has_quick_commit = ends.high_watermark > last_check.end;
         if has_quick_commit {
             (self.own_grace, self.others_grace) = (Duration::ZERO, Duration::ZERO);
-            *member.inner.waited_for_disk.lock() = None;
+            member.inner.setbacks.lock().waited_for_disk = None;
         }
 
         let write = member.metrics().oldest_write_age();
         let write_max = now.at.saturating_sub(last_check.at).max(SLOW_WRITE).max(self.own_grace);
         if write >= write_max && !member.is_only_voter() {
-            *member.inner.waited_for_disk.lock() = Some(write);
+            member.inner.setbacks.lock().waited_for_disk = Some(write);
             let dir = term.log.path().to_path_buf();
             return Ok(Some(QuorumError::LeaderCannotStore { epoch: term.epoch, write, dir }));
         }
@@ -102,8 +97,11 @@ impl Checks {
         if term.with_replicas(|replicas, voters| replicas.take_is_storing(voters, end))? {
             return Ok(None);
         }
-        *member.inner.waited_for_disk.lock() = Some(period);
-        member.inner.contact.lock().leaves_out = (epoch, CAMPAIGNS_LEFT_OUT);
+
+        // The fault may be in its own links. Its next grace would then only make the outage longer.
+        let mut setbacks = member.inner.setbacks.lock();
+        setbacks.let_others_campaign(term.log.high_watermark());
+        setbacks.waited_for_disk = Some(period);
         Ok(Some(QuorumError::MajorityCannotStore { epoch, end }))
     }
 }

@@ -170,6 +170,17 @@ on_every_backend! {
         });
     }
 
+    fn after_three_leaderships_without_a_commit_a_node_lets_the_others_campaign_first(place: &Place) {
+        let [one, two, _] = voters(place);
+        drop(place.run(lead(&one, &[&two])));
+
+        let won = Vec::from_iter((0..8).filter(|_| place.run(campaign(&one, &[&two])).is_some()));
+        assert_eq!(won, [0, 1, 2]);
+
+        drop(place.run(lead(&one, &[&two])));
+        assert!(place.run(campaign(&one, &[&two])).is_some());
+    }
+
     fn no_pre_vote_is_granted_until_the_leader_resigns(place: &Place) {
         let [one, two, three] = voters(place);
         place.run(async {

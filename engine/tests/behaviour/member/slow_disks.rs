@@ -146,11 +146,8 @@ fn a_leader_steps_down_if_its_majority_fetches_but_stores_nothing() {
         }
         check().await.unwrap();
         assert!(matches!(refusal(check().await), QuorumError::MajorityCannotStore { .. }));
-
-        // The others come first.
-        for is_elected in [false, false, false, true] {
-            assert_eq!(campaign(&one, &[&two]).await.is_some(), is_elected);
-        }
+        assert!(campaign(&one, &[&two]).await.is_none());
+        assert!(matches!(one.obstacle(), Some(QuorumError::OthersFirst)));
     });
 }
 

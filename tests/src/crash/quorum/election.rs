@@ -12,15 +12,7 @@ use std::rc::Rc;
 pub(super) const TIMEOUT_MS: u64 = 60;
 
 pub(super) fn reset_timer(node: &Node) {
-    node.memory.reset_ms.set(node.now_ms());
-    postpone_timer(node);
-}
-
-/// After a vote or an announcement. Without a limit, two nodes that nobody can reach would lead in turn.
-fn postpone_timer(node: &Node) {
-    if node.now_ms() < node.memory.reset_ms.get() + 2 * TIMEOUT_MS {
-        node.memory.campaign_ms.set(node.now_ms() + node.rng().u64(TIMEOUT_MS..2 * TIMEOUT_MS));
-    }
+    node.memory.campaign_ms.set(node.now_ms() + node.rng().u64(TIMEOUT_MS..2 * TIMEOUT_MS));
 }
 
 pub(super) async fn run_timer(node: &Rc<Node>) {
@@ -94,7 +86,7 @@ impl Request for VoteRequest {
         if answer.result == Ok(true) && !is_pre_vote {
             node.event("vote", format_args!("for {} in epoch {epoch} with {position:?}", candidate.id));
             node.check(|ledger| ledger.grants(node.id, &answer.request));
-            postpone_timer(node);
+            reset_timer(node);
         }
         Some(answer)
     }
@@ -109,7 +101,7 @@ impl Request for BeginEpochRequest {
         let answer = node.must_work("the begin of an epoch", node.member.answer_begin_epoch(self).await)?;
 
         if answer.result.is_ok() {
-            postpone_timer(node);
+            reset_timer(node);
         }
         Some(answer)
     }

@@ -55,8 +55,6 @@ pub(super) enum Phase {
 pub(super) struct Memory {
     /// When it will campaign, unless it hears of a leader.
     pub(super) campaign_ms: Cell<u64>,
-    /// When it has last campaigned, or was served.
-    pub(super) reset_ms: Cell<u64>,
     /// When a leader has last served its fetch.
     pub(super) served_ms: Cell<u64>,
     /// The leader that its follower has last advised to restart.
