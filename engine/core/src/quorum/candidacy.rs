@@ -112,16 +112,24 @@ impl Member {
             // Those that have denied may be new voters.
             round.needs_all = true;
         }
-        Ok(None)
+
+        // The leader of which it has heard may be gone, so its operator still needs the reason.
+        if self.is_new_voter() && !round.begins_cluster() {
+            self.lose(self.new_voter_error())
+        } else {
+            Ok(None)
+        }
+    }
+
+    fn new_voter_error(&self) -> QuorumError {
+        QuorumError::NewVoter { node: self.id(), denying: Vec::new(), missing: Vec::new() }
     }
 
     /// No other voter could keep this node from leading without the records of its cluster.
     async fn check_may_lead_alone(&self) -> Result<(), EngineError> {
         // It has met other voters, and its log may lack the records that have added them.
         if self.log().new_voter_mark().is_some() {
-            return Err(
-                QuorumError::NewVoter { node: self.id(), denying: Vec::new(), missing: Vec::new() }.into()
-            );
+            return Err(self.new_voter_error().into());
         }
         if self.ends().end == Offset::ZERO && self.inner.contact.lock().has_met_other_voter_set {
             return Err(self.other_voter_set().into());
