@@ -199,7 +199,7 @@ fn a_push_during_the_close_is_taken_or_refused_never_lost() {
             thread::spawn(move || queue.push_last(8))
         };
         let taken = block_on(drain(&queue));
-        assert_eq!(closer.join().expect("no panic"), Ok(()));
+        assert!(closer.join().expect("no panic").is_ok());
         match pusher.join().expect("no panic") {
             Ok(()) => assert_eq!(taken, [7, 8], "the last operation is the last"),
             Err(_) => assert_eq!(taken, [8]),
