@@ -1,7 +1,7 @@
 //! What a leader knows of the other logs, and the offset that a majority of the voters has. No I/O.
 #![cfg_attr(not(feature = "loader"), allow(dead_code, reason = "only a `Leadership` counts fetches"))]
 
-use crate::values::election::{ReplicaKey, majority_of};
+use crate::values::election::{ReplicaKey, majority_of, one_of_each_majority};
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use kraftlog_codecs::uuid::Uuid;
 use std::collections::BTreeMap;
@@ -104,7 +104,7 @@ impl Replicas {
         };
 
         let others = voters.iter().filter(|voter| **voter != new);
-        self.count(others, confirms) > voters.len() - majority_of(voters.len())
+        self.count(others, confirms) >= one_of_each_majority(voters.len())
     }
 
     /// Notes a fetch. True if it was [awaited](Replicas::await_fetch).

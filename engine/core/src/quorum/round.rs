@@ -13,7 +13,7 @@ use super::error::QuorumError;
 use super::member::Member;
 use super::messages::{Answer, Refusal, VoteRequest};
 use crate::error::EngineError;
-use crate::values::election::{Election, ReplicaKey, majority_of};
+use crate::values::election::{Election, ReplicaKey, majority_of, one_of_each_majority};
 use crate::values::ids::{NodeId, Offset};
 use crate::values::position::EpochEnd;
 use crate::values::target::target;
@@ -107,7 +107,7 @@ impl<'a> Round<'a> {
         }
 
         let is_static = self.member.kraft_version() == 0;
-        let votes_min = if is_static { voters - majority_of(voters) + 1 } else { majority_of(voters) };
+        let votes_min = if is_static { one_of_each_majority(voters) } else { majority_of(voters) };
         votes + tally.abstaining.len() == voters && votes >= votes_min
     }
 
@@ -138,7 +138,7 @@ impl<'a> Round<'a> {
         if self.needs_all {
             return !tally.denying.is_empty();
         }
-        self.voters() - tally.denying.len() - tally.missing.len() < majority_of(self.voters())
+        tally.denying.len() + tally.missing.len() >= one_of_each_majority(self.voters())
     }
 
     async fn count<F, E>(&self, ask: &mut impl FnMut(VoteRequest) -> F) -> Result<Tally, EngineError>

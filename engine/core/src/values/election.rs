@@ -75,3 +75,8 @@ pub(crate) fn distinct_voters(set: &VoterSet) -> impl Iterator<Item = &Voter> {
 pub(crate) fn majority_of(voters: usize) -> usize {
     voters / 2 + 1
 }
+
+/// The smallest number of voters that includes one of each majority.
+pub(crate) fn one_of_each_majority(voters: usize) -> usize {
+    voters + 1 - majority_of(voters)
+}
