@@ -1,150 +1,95 @@
-//! Three voters under tokio. They elect a leader, which commits a topic. Then the leader stops, and the other two continue.
+//! Three voters under tokio. They elect a leader, which commits a topic. Then the leader stops and hands
+//! over, and the other two continue.
 //!
 //! `cargo run -p kraftlog --example quorum`
-//!
-//! Where one node calls a method of another, a real node sends a request, with a timeout.
 
-use kraftlog::Leader;
 use kraftlog::codecs::metadata::TopicRecord;
 use kraftlog::prelude::*;
+use kraftlog::quorum::Peer;
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::time::Duration;
-use tokio::time::{sleep, timeout};
+use std::sync::Arc;
+use tokio::time::sleep;
 
 type Result<T = (), E = EngineError> = std::result::Result<T, E>;
-type Network = BTreeMap<NodeId, Member>;
+/// The nodes by their addresses.
+type Network = BTreeMap<String, Member>;
+
+const VOTERS: [(NodeId, u16); 3] = [(NodeId(1), 9091), (NodeId(2), 9092), (NodeId(3), 9093)];
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let dir = tempfile::tempdir()?;
+    let folder = tempfile::tempdir()?;
     let mut network = Network::new();
-    for id in [1, 2, 3].map(NodeId) {
-        network.insert(id, start(id, &dir.path().join(id.to_string())).await?);
-    }
-    for node in network.values() {
-        let (node, network) = (node.clone(), network.clone());
-        tokio::spawn(
-            async move { println!("node {} has ended: {:?}", node.id(), run(&node, &network).await) },
-        );
+    for (id, port) in VOTERS {
+        let node = format_and_start(id, &folder.path().join(id.to_string())).await?;
+        network.insert(format!("localhost:{port}"), node);
     }
 
-    let first = wait_for_topic_of_leader(&network[&NodeId(1)], Epoch::ZERO).await?;
-    network[&first.node].close().await?;
-    network.remove(&first.node);
-
-    for node in network.values() {
-        wait_for_topic_of_leader(node, first.epoch).await?;
-        assert!(node.loader().image().topics().len() >= 2, "the topic of the first leader is lost");
-    }
-    for node in network.values() {
-        node.close().await?;
+    let network = Arc::new(network);
+    let tasks: Vec<_> =
+        network.values().map(|node| tokio::spawn(run(node.clone(), network.clone()))).collect();
+    for task in tasks {
+        task.await??;
     }
     Ok(())
 }
 
-async fn start(id: NodeId, dir: &Path) -> Result<Member> {
-    let config = NodeConfig::builder(id, dir)
-        .voter(NodeId(1), "localhost", 9091)
-        .voter(NodeId(2), "localhost", 9092)
-        .voter(NodeId(3), "localhost", 9093)
-        .build()?;
+/// A real node formats its directory only once.
+async fn format_and_start(id: NodeId, dir: &Path) -> Result<Member> {
+    let mut config = NodeConfig::builder(id, dir);
+    for (voter, port) in VOTERS {
+        config = config.voter(voter, "localhost", port);
+    }
+    let config = config.build()?;
 
     format(&FormatRequest::new(config.clone(), "Jk01gj4RQRegVl2GLqYuTg")).await?;
     Member::start(config).await
 }
 
-/// Waits until `node` has the topic of a leader with an epoch above `after`. Returns that leader.
-async fn wait_for_topic_of_leader(node: &Member, after: Epoch) -> Result<Leader> {
-    let mut subscription = node.subscribe(Offset::ZERO);
-    loop {
-        let Event::Complete(end) = subscription.next().await? else { continue };
-        let image = node.loader().wait_for(end).await?;
-        let names: Vec<&str> = image.topics().iter_by_name().map(|topic| topic.name()).collect();
+async fn run(node: Member, network: Arc<Network>) -> Result {
+    // A real node sends the request to this address, where the receiver calls `answer`.
+    let send = |to: Peer, request| network[&to.address].answer(request, sleep);
+    node.run(send, sleep, work(&node, &network)).await?;
 
-        if let Some(leader) = node.election().known_leader().filter(|leader| leader.epoch > after)
-            && names.contains(&format!("epoch-{}", leader.epoch).as_str())
-        {
-            println!("node {} has {names:?} from {leader}", node.id());
-            return Ok(leader);
-        }
-    }
+    println!("node {} stops", node.id());
+    node.close().await
 }
 
-/// The life of a node, until its log is closed or fenced.
-async fn run(node: &Member, network: &Network) -> Result {
-    loop {
-        match follow_then_lead(node, network).await {
-            Err(error) if error.kind() == ErrorKind::Fenced => return Err(error),
-            Err(error) => eprintln!("node {}: {error:#}", node.id()),
-            Ok(()) => {}
-        }
-    }
-}
-
-async fn follow_then_lead(node: &Member, network: &Network) -> Result {
-    // With a random time, two nodes rarely campaign at once.
-    let patience = Duration::from_millis(fastrand::u64(1000..2000));
-    let mut follower = node.follower();
-    while let Ok(heard) = timeout(patience, hear_from_leader(node, &mut follower, network)).await {
-        heard?;
-    }
-
-    let elected = node.campaign(|request| network[&request.voter.id].answer_vote(request)).await?;
-    let Some(leadership) = elected else { return Ok(()) };
-    tokio::select! {
-        ended = keep_followers(node, &leadership, network) => ended,
-        ended = serve_clients(node, &leadership) => ended,
-    }
-}
-
-/// Fetches until a leader has served one request.
-async fn hear_from_leader(node: &Member, follower: &mut Follower, network: &Network) -> Result {
-    let mut any_voter = network.keys().copied().cycle();
-    let mut request = follower.request()?;
-    let mut receiver = request.leader;
-    loop {
-        if let Some(receiver) = receiver
-            && let Ok(answer) =
-                network[&receiver].answer_fetch(request, sleep(Duration::from_millis(500))).await
-        {
-            match follower.apply(answer).await {
-                Ok(true) => return Ok(()),
-                Ok(false) => {}
+/// The first leader stops after its topic, and the others when they both have a second one.
+async fn work(node: &Member, network: &Network) {
+    let leads_first = async {
+        while let Ok(leadership) = node.wait_for_leadership().await {
+            match create_topic(node, &leadership).await {
+                Ok(1) => return,
+                Ok(_) => {}
                 Err(error) => eprintln!("node {}: {error:#}", node.id()),
             }
+            leadership.ended().await;
         }
-
-        // Each voter names the leader that it knows.
-        sleep(Duration::from_millis(20)).await;
-        (request, receiver) = (follower.request()?, any_voter.next());
+    };
+    tokio::select! {
+        () = leads_first => {}
+        () = all_have_two_topics(network) => {}
     }
 }
 
-/// Tells the voters who leads, and ends the leadership if it cannot commit.
-async fn keep_followers(node: &Member, leadership: &Leadership, network: &Network) -> Result {
-    loop {
-        for _ in 0..3 {
-            for request in leadership.announcements() {
-                if let Ok(answer) = network[&request.voter.id].answer_begin_epoch(request).await {
-                    node.learn(&answer).await?;
-                }
-            }
-            sleep(Duration::from_secs(1)).await;
-        }
-        leadership.check_quorum()?;
-    }
-}
-
-/// A real node gives clones of the leadership to the tasks of its clients, and calls `resign` at the end.
-async fn serve_clients(node: &Member, leadership: &Leadership) -> Result {
-    leadership.activate().await?;
-
+/// Returns the number of topics.
+async fn create_topic(node: &Member, leadership: &Leadership) -> Result<usize> {
     let name = format!("epoch-{}", leadership.epoch());
     let topic = TopicRecord { name: &name, topic_id: node.random_id(), ..Default::default() };
     leadership.append([topic])?.committed().await?;
+    println!("node {} leads, and has committed the topic {name}", node.id());
 
-    Err(leadership.ended().await)
+    Ok(leadership.read().await?.topics().len())
+}
+
+/// The loader of a node that has stopped gives no more images.
+async fn all_have_two_topics(network: &Network) {
+    for node in network.values() {
+        let mut loader = node.loader().clone();
+        while matches!(loader.next().await, Ok(Some(image)) if image.topics().len() < 2) {}
+    }
 }
 
 #[test]

@@ -30,7 +30,9 @@ impl Contents {
 
         let (_, set) = self.control().last_voters()?;
         let voters: Vec<ReplicaKey> = distinct_voters(set).map(ReplicaKey::from).collect();
-        Some(step(self.replicas.as_mut()?, &voters))
+        let replicas = self.replicas.as_mut()?;
+        replicas.follow_upgrade(&voters);
+        Some(step(replicas, &voters))
     }
 
     /// Commits what is durable on a majority of the voters.

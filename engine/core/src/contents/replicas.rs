@@ -18,6 +18,30 @@ pub(crate) struct Replicas {
     fetched: BTreeMap<ReplicaKey, Progress>,
     /// The number of fetches, with the refused ones of new voters.
     fetches: u64,
+    /// The voters are about to get directory ids; see [`Replicas::follow_upgrade`].
+    is_upgrading: bool,
+}
+
+/// A voter or an observer that has fetched; see `Leadership::replicas`.
+///
+/// Times are in milliseconds since 1970, by the clock of the leader. In an idle cluster, a sound replica
+/// fetches twice a second.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+#[cfg_attr(not(feature = "loader"), allow(unreachable_pub, reason = "the module `quorum` exports it"))]
+pub struct Replica {
+    /// The node. A voter has the key of its entry in the voter set.
+    pub key: ReplicaKey,
+    /// The end of what it has of the leader's log. That is 0 while it diverges or fetches a snapshot.
+    pub end: Offset,
+    /// False for an observer.
+    pub is_voter: bool,
+    /// It is a new voter, which counts only in an election by all voters. Stop no other voter meanwhile.
+    pub is_new: bool,
+    /// When the leader has last accepted a fetch of it.
+    pub last_fetch_ms: Option<i64>,
+    /// It has all records that the leader had at this time.
+    pub last_caught_up_ms: Option<i64>,
 }
 
 /// What one fetch says about its replica.
@@ -29,11 +53,20 @@ pub(crate) struct Report {
     pub(crate) can_vote: bool,
     /// The snapshot that it asks for, and how many bytes of that it has.
     pub(crate) snapshot_part: Option<(SnapshotId, u64)>,
+    /// It has a cluster id.
+    pub(crate) names_cluster: bool,
+    /// When the fetch came.
+    pub(crate) at_ms: Option<i64>,
+    /// The end of the leader's log at that time.
+    pub(crate) leader_end: Offset,
 }
 
 #[derive(Debug, Default)]
 struct Progress {
     last: Report,
+    caught_up_ms: Option<i64>,
+    /// It has come as a new voter, and has not sent a high watermark since.
+    is_new: bool,
     /// The number of its last fetch, from 1.
     last_fetch: u64,
     /// The number of its last fetch as a new voter, also if that was refused, and the end of its log then.
@@ -57,6 +90,11 @@ struct Progress {
 }
 
 impl Report {
+    /// As in Kafka: under load, a sound replica only reaches the end that the leader had at its fetch before.
+    fn caught_up_ms(self, before: Report) -> Option<i64> {
+        [self, before].into_iter().find(|fetch| self.end >= fetch.leader_end)?.at_ms
+    }
+
     fn has_caught_up(self, end: Offset) -> bool {
         self.end >= end && self.can_vote
     }
@@ -64,7 +102,7 @@ impl Report {
 
 impl Replicas {
     pub(crate) fn new(epoch: Epoch, leader: ReplicaKey) -> Replicas {
-        Replicas { epoch, leader, fetched: BTreeMap::new(), fetches: 0 }
+        Replicas { epoch, leader, fetched: BTreeMap::new(), fetches: 0, is_upgrading: false }
     }
 
     /// False if another directory fetches for this voter, which a static quorum knows only by its id. Also false for a replica that has the id of a
@@ -90,8 +128,9 @@ impl Replicas {
         let Some(new) = voter_of(voters, replica) else { return true };
         let progress = self.fetched.entry(new).or_default();
         if progress.new_since.is_none() {
-            progress.last = Report::default();
+            (progress.last, progress.caught_up_ms) = (Report::default(), None);
         }
+        progress.is_new = true;
         let since = *progress.new_since.get_or_insert(self.fetches);
         self.fetches += 1;
         progress.last_as_new = (self.fetches, end);
@@ -119,6 +158,7 @@ impl Replicas {
 
         self.fetches += 1;
         let progress = self.fetched.entry(key).or_default();
+        progress.caught_up_ms = report.caught_up_ms(progress.last).or(progress.caught_up_ms);
         (progress.last, progress.last_fetch) = (report, self.fetches);
 
         let (end, snapshot_part) = progress.furthest;
@@ -126,6 +166,7 @@ impl Replicas {
         progress.has_advanced |= progress.furthest != (end, snapshot_part);
 
         progress.new_since.take_if(|_| report.can_vote);
+        progress.is_new &= !report.can_vote;
         progress.has_fetched_since_check = true;
         progress.has_fetched_since_announcement = true;
         progress.awaited_end.take_if(|end| report.has_caught_up(*end)).is_some()
@@ -145,8 +186,45 @@ impl Replicas {
         self.fetched.get(&replica).map_or(Offset::ZERO, |progress| progress.last.end)
     }
 
-    pub(crate) fn ends(&self) -> impl Iterator<Item = (ReplicaKey, Offset)> {
-        self.fetched.iter().map(|(key, progress)| (*key, progress.last.end))
+    pub(crate) fn describe(&self, voters: &[ReplicaKey]) -> Vec<Replica> {
+        let describe = |(key, progress): (&ReplicaKey, &Progress)| Replica {
+            key: *key,
+            end: progress.last.end,
+            is_voter: voters.contains(key),
+            is_new: progress.is_new,
+            last_fetch_ms: progress.last.at_ms,
+            last_caught_up_ms: progress.caught_up_ms,
+        };
+        self.fetched.iter().map(describe).collect()
+    }
+
+    /// The directory that fetches for this voter, unless it is silent or new.
+    pub(crate) fn directory_of(&self, voter: ReplicaKey) -> Option<Uuid> {
+        self.fetched.get(&voter).filter(|progress| !progress.is_new)?.directory_id
+    }
+
+    pub(crate) fn names_cluster(&self, replica: ReplicaKey) -> bool {
+        self.fetched.get(&replica).is_some_and(|progress| progress.last.names_cluster)
+    }
+
+    /// To be called before the voters of a static quorum are appended with their directory ids.
+    pub(crate) fn expect_upgrade(&mut self) {
+        self.is_upgrading = true;
+    }
+
+    /// Once the voters have directory ids, moves their entries to the new keys. They would seem silent otherwise.
+    pub(crate) fn follow_upgrade(&mut self, voters: &[ReplicaKey]) {
+        if !self.is_upgrading || !voters.contains(&self.leader) {
+            return;
+        }
+
+        self.is_upgrading = false;
+        for voter in voters {
+            let old = self.fetched.remove(&ReplicaKey { directory_id: Uuid::ZERO, ..*voter });
+            if let Some(progress) = old.filter(|progress| progress.directory_id == Some(voter.directory_id)) {
+                self.fetched.insert(*voter, progress);
+            }
+        }
     }
 
     /// From now on, a replica that is known is awaited, until it fetches at `end` or later, and is no new voter. The second check

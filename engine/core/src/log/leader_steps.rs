@@ -44,6 +44,12 @@ impl MetadataLog {
         self.shared().log_queue.with(|order, _| order.next)
     }
 
+    /// True if the queue of appends is more than half full.
+    pub(crate) fn is_queue_crowded(&self) -> bool {
+        let budget = &self.shared().budget;
+        budget.used() > budget.limit() / 2
+    }
+
     /// True if a committed record of this epoch ends at `end`.
     pub(crate) fn has_committed(&self, epoch: Epoch, end: Offset) -> bool {
         self.shared().contents.with(|contents| {
@@ -81,20 +87,20 @@ impl MetadataLog {
     /// In one step: compares the log of a replica with this one, calls `note`, and commits what a majority
     /// now has. Returns true if that log is a prefix of this one.
     ///
-    /// `note` gets that result, too. It returns true if a task waits for this fetch.
+    /// `note` gets that result, and the end of this log. It returns true if a task waits for this fetch.
     pub(crate) fn count_fetch<E>(
         &self,
         epoch: Epoch,
         position: Option<EpochEnd>,
-        note: impl FnOnce(&mut Replicas, &[ReplicaKey], bool) -> Result<bool, E>,
+        note: impl FnOnce(&mut Replicas, &[ReplicaKey], bool, Offset) -> Result<bool, E>,
     ) -> Result<bool, E> {
         let contents = &self.shared().contents;
         let (is_prefix, is_news) = contents.change_quietly(|contents| {
             let is_prefix = position.is_some_and(|position| is_prefix(contents, position));
-            let before = contents.ends().high_watermark;
+            let Ends { end, high_watermark: before, .. } = contents.ends();
 
             let noted = contents
-                .change_replicas_and_commit(epoch, |replicas, voters| note(replicas, voters, is_prefix));
+                .change_replicas_and_commit(epoch, |replicas, voters| note(replicas, voters, is_prefix, end));
             let was_awaited = noted.transpose()? == Some(true);
             Ok((is_prefix, was_awaited || contents.ends().high_watermark > before))
         })?;

@@ -7,6 +7,7 @@
 use super::config_error::{ConfigError, VoterIds};
 use super::listeners::{Listener, Listeners};
 use super::log_properties::{NOT_AN_INT, number};
+use super::timers::Timers;
 use crate::settings::{Mistake, Remark, Settings};
 use crate::values::config::{LogConfig, Role};
 use crate::values::ids::{Endpoint, NodeId, Voter, VoterSet};
@@ -265,7 +266,15 @@ impl NodeConfig {
         self.idle_interval_ms
     }
 
-    /// Returns the keys that this crate does not read: other settings of the server, or misspelled ones.
+    /// Reads the timers of the quorum. Only a node that runs needs them, so they are not checked before.
+    ///
+    /// # Errors
+    /// A value is no number, or is too low.
+    pub fn timers(&self) -> Result<Timers, ConfigError> {
+        Timers::from_settings(&self.settings)
+    }
+
+    /// Returns the keys that are no storage settings: other settings of the server, or misspelled ones.
     pub fn other_keys(&self) -> &[String] {
         &self.other_keys
     }

@@ -3,6 +3,7 @@
 use super::config::NodeConfig;
 use super::config_error::ConfigError;
 use super::listeners;
+use super::timers::Timers;
 use crate::values::ids::{Endpoint, NodeId};
 use kraftlog_codecs::properties::Properties;
 use std::path::PathBuf;
@@ -19,6 +20,7 @@ pub struct NodeConfigBuilder {
     listener: Option<Endpoint>,
     voters: Vec<(NodeId, Endpoint)>,
     bootstrap_servers: Vec<Endpoint>,
+    timers: Option<Timers>,
 }
 
 impl NodeConfig {
@@ -46,6 +48,7 @@ impl NodeConfig {
             listener: None,
             voters: Vec::new(),
             bootstrap_servers: Vec::new(),
+            timers: None,
         }
     }
 }
@@ -76,6 +79,12 @@ impl NodeConfigBuilder {
         self
     }
 
+    /// Changes the timers of the quorum. They count in whole milliseconds.
+    pub fn timers(mut self, change: impl FnOnce(&mut Timers)) -> NodeConfigBuilder {
+        change(self.timers.get_or_insert_default());
+        self
+    }
+
     /// Checks the settings.
     ///
     /// # Errors
@@ -98,10 +107,15 @@ impl NodeConfigBuilder {
         if let Some(listener) = self.own_listener()? {
             entries.push(("listeners", format!("{LISTENER}://{}", address("listeners", listener)?)));
         }
+        if let Some(mut timers) = self.timers {
+            entries.extend(timers.by_key().map(|(key, time)| (key, time.as_millis().to_string())));
+        }
 
         // A path can have commas and bytes that a properties file cannot.
         let properties: Properties = entries.iter().map(|(key, value)| (*key, value.as_str())).collect();
-        Ok(NodeConfig::from_properties(&properties)?.with_only_dir(self.dir))
+        let config = NodeConfig::from_properties(&properties)?.with_only_dir(self.dir);
+        config.timers()?;
+        Ok(config)
     }
 
     fn voter_list(&self) -> Result<String, ConfigError> {

@@ -61,9 +61,18 @@ impl fmt::Display for LoopbackVoter {
 }
 
 pub(crate) fn is_local(host: &str) -> bool {
-    let ip = host.trim_matches(['[', ']']).parse::<IpAddr>().map(|ip| ip.to_canonical());
     let name = host.trim_end_matches('.').to_ascii_lowercase();
-    ip.is_ok_and(|ip| ip.is_loopback() || ip.is_unspecified())
+    ip_of(host).is_some_and(|ip| ip.is_loopback())
+        || is_wildcard(host)
         || matches!(name.as_str(), "localhost" | "localhost.localdomain")
         || name.ends_with(".localhost")
+}
+
+/// True for `0.0.0.0` and `::`, which name no machine.
+pub(crate) fn is_wildcard(host: &str) -> bool {
+    ip_of(host).is_some_and(|ip| ip.is_unspecified())
+}
+
+fn ip_of(host: &str) -> Option<IpAddr> {
+    Some(host.trim_matches(['[', ']']).parse::<IpAddr>().ok()?.to_canonical())
 }

@@ -49,6 +49,7 @@ pub(crate) mod partitions;
 mod plan;
 mod start;
 mod survey;
+mod timers;
 pub(crate) mod unknown_partitions;
 
 pub use cluster_id::ClusterId;
@@ -62,6 +63,7 @@ pub use learned::{ControllerAnswer, LearnedClusterId};
 pub use listeners::Listener;
 pub use loopback::LoopbackVoter;
 pub use plan::{OfflineDir, PlannedFile, StartPlan, StartWarning};
+pub use timers::Timers;
 
 pub(crate) use cluster_id::fault as cluster_id_fault;
 pub(crate) use ensemble::{FORMAT_MARKER, JOIN_INTERRUPTED};

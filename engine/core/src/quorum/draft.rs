@@ -24,12 +24,19 @@ pub(super) struct Draft {
     replayed: ReplayedState,
     /// The end of this leader's last change of the voters. The log knows a change only when it is written.
     pub(super) voters_end: Offset,
+    /// The end of what was queued when the queue has last refused an append.
+    pub(super) full_queue_end: Offset,
 }
 
 impl Draft {
     pub(super) fn new(image: Image, replayed: ReplayedState) -> Result<Draft, EngineError> {
         check_understood(&image)?;
-        Ok(Draft { replayer: Replayer::new(image), replayed, voters_end: Offset::ZERO })
+        Ok(Draft {
+            replayer: Replayer::new(image),
+            replayed,
+            voters_end: Offset::ZERO,
+            full_queue_end: Offset::ZERO,
+        })
     }
 
     pub(super) fn image(&self) -> &Image {
@@ -47,7 +54,8 @@ impl Draft {
         controller_rules::check(self.image(), records, &values)?;
 
         let mut batches = pack(term, &values, version_of(&self.replayed))?;
-        let mut share = term.log.take_share(batches.iter().map(|batch| batch.bytes.len()).sum())?;
+        let bytes = batches.iter().map(|batch| batch.bytes.len()).sum();
+        let mut share = term.log.take_share(bytes).inspect_err(|_| self.full_queue_end = self.end())?;
 
         let (before, mut end) = (self.image().clone(), self.end());
         if let Err(error) = self.apply(term, &mut batches) {
@@ -70,7 +78,7 @@ impl Draft {
         self.replayer.advance(end.0, term.epoch.0);
     }
 
-    fn end(&self) -> Offset {
+    pub(super) fn end(&self) -> Offset {
         Offset(self.replayer.next_offset())
     }
 

@@ -3,7 +3,7 @@
 use super::error::QuorumError;
 use super::member::Member;
 use crate::node::Listener;
-use crate::node::loopback::is_local;
+use crate::node::loopback::{is_local, is_wildcard};
 use crate::values::ids::{Endpoint, NodeId, Voter};
 use std::collections::BTreeSet;
 
@@ -22,7 +22,8 @@ impl Member {
         let stored = self.own_entry(&self.voters())?.clone();
         let mut configured = self.endpoints();
         let is_remote = stored.endpoints.iter().any(|endpoint| !is_local(&endpoint.host));
-        configured.retain(|endpoint| is_complete(endpoint) && !(is_remote && is_local(&endpoint.host)));
+        configured.retain(|endpoint| is_complete(endpoint) && !is_wildcard(&endpoint.host));
+        configured.retain(|endpoint| !(is_remote && is_local(&endpoint.host)));
 
         let names = self.config().controller_listener_names().iter();
         let known = || configured.iter().chain(&stored.endpoints);
@@ -43,8 +44,8 @@ impl Member {
         let own = self.own_entry(&voters).and_then(|own| self.config().controller_endpoint(&own.endpoints));
         let listener = own.map(|own| &own.name);
 
-        let names: BTreeSet<&String> = endpoints.iter().map(|endpoint| &endpoint.name).collect();
-        let has_listener = listener.is_none_or(|listener| names.contains(listener));
+        let names: BTreeSet<String> = endpoints.iter().map(|endpoint| endpoint.name.to_uppercase()).collect();
+        let has_listener = listener.is_none_or(|listener| names.contains(&listener.to_uppercase()));
         if has_listener && names.len() == endpoints.len() && endpoints.iter().all(is_complete) {
             return Ok(());
         }

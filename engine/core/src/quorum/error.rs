@@ -131,7 +131,9 @@ pub enum QuorumError {
     )]
     #[non_exhaustive]
     NotUnderstood { reason: String },
-    #[error("the voters of a static quorum (kraft.version 0) cannot be changed")]
+    #[error(
+        "the voters of a static quorum (kraft.version 0) cannot be changed; call `upgrade_kraft_version` first"
+    )]
     StaticQuorum,
     #[error("the last change of the voters is not committed yet; wait for it")]
     ChangePending,
@@ -223,6 +225,30 @@ pub enum QuorumError {
     )]
     #[non_exhaustive]
     MajorityCannotStore { epoch: Epoch, end: Offset },
+    #[error("this node runs already; call `run` only once at a time")]
+    Running,
+    #[error(
+        "no leader serves this observer; check that the voters run, and that this node has their addresses"
+    )]
+    NoLeader,
+    #[error("this node could not {step}, and tries again: {error:#}")]
+    #[non_exhaustive]
+    Failed { step: &'static str, error: Arc<EngineError> },
+    #[error(
+        "at least {limit} records of this leader are not committed yet, so nothing was appended; wait for `room`, or raise `uncommitted_records_max`"
+    )]
+    #[non_exhaustive]
+    NoRoom { limit: u64 },
+    #[error(
+        "node {node} has no cluster id, so it would vote in any cluster; call `learn_cluster_id` on it, and try again"
+    )]
+    #[non_exhaustive]
+    NoClusterId { node: NodeId },
+    #[error(
+        "the registration of node {node} does not support kraft.version 1, so nothing was changed; upgrade that node first"
+    )]
+    #[non_exhaustive]
+    OnlyStatic { node: NodeId },
 }
 
 impl QuorumError {
@@ -235,7 +261,11 @@ impl QuorumError {
             | E::HandingOver { .. }
             | E::LeaderCannotStore { .. }
             | E::MajorityCannotStore { .. } => ErrorKind::LeadershipEnded,
+            E::Failed { error, .. } => error.kind(),
             E::Campaigning
+            | E::NoLeader
+            | E::NoRoom { .. }
+            | E::NoClusterId { .. }
             | E::ChangePending
             | E::NotFetching { .. }
             | E::NewVoter { .. }
@@ -255,6 +285,8 @@ impl QuorumError {
             | E::NoDirectory { .. } => ErrorKind::Invalid,
             E::NotUnderstood { .. } | E::StaticQuorum => ErrorKind::Unsupported,
             E::IsLeader { .. }
+            | E::Running
+            | E::OnlyStatic { .. }
             | E::NotActive { .. }
             | E::NotAVoter { .. }
             | E::NotAlone { .. }

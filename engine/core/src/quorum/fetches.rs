@@ -36,7 +36,7 @@ impl Member {
         self.log().check_writable()?;
         let election = self.election();
         if let Err(refusal) = self.check_fetch(&request, election) {
-            return Ok(self.answer(request, election, Err(refusal)));
+            return Ok(self.answer_with(request, election, Err(refusal)));
         }
 
         let term = Term { log: self.log().clone(), epoch: election.epoch };
@@ -44,11 +44,11 @@ impl Member {
 
         // After the end of the term, another leader may have changed what was read.
         match term.check() {
-            Ok(()) => Ok(self.answer(request, election, served?)),
+            Ok(()) => Ok(self.answer_with(request, election, served?)),
             Err(error) if error.kind() == ErrorKind::LeadershipEnded => {
                 let election = self.election();
                 let refusal = self.check_fetch(&request, election).err().unwrap_or(Refusal::NotLeader);
-                Ok(self.answer(request, election, Err(refusal)))
+                Ok(self.answer_with(request, election, Err(refusal)))
             }
             Err(error) => Err(error),
         }
@@ -171,16 +171,18 @@ fn count(term: &Term, request: &FetchRequest) -> Result<bool, Refusal> {
         Wanted::Records { position, .. } => Some(position),
         Wanted::Snapshot { .. } => None,
     };
-    term.log.count_fetch(term.epoch, position, |replicas, voters, is_prefix| {
+    let (at_ms, names_cluster) = (Some(term.log.now_ms()), request.cluster.id.is_some());
+    term.log.count_fetch(term.epoch, position, |replicas, voters, is_prefix, leader_end| {
         admit(replicas, voters, request)?;
-        Ok(replicas.note(voters, request.replica, report_of(request.wanted, is_prefix)))
+        let report = Report { at_ms, leader_end, names_cluster, ..report_of(request.wanted, is_prefix) };
+        Ok(replicas.note(voters, request.replica, report))
     })
 }
 
 fn report_of(wanted: Wanted, is_prefix: bool) -> Report {
     match wanted {
         Wanted::Records { position, high_watermark } if is_prefix => {
-            Report { end: position.end_offset, can_vote: high_watermark >= Offset::ZERO, snapshot_part: None }
+            Report { end: position.end_offset, can_vote: high_watermark >= Offset::ZERO, ..Report::default() }
         }
         Wanted::Records { .. } => Report::default(),
         Wanted::Snapshot { id, position } => {

@@ -117,7 +117,8 @@ impl Follower {
 
         self.heard = Arc::new(leader.epoch);
         let mut contact = self.member.inner.contact.lock();
-        (contact.heard, contact.obstacle) = (Arc::downgrade(&self.heard), None);
+        contact.heard = Arc::downgrade(&self.heard);
+        contact.forget_troubles();
         Ok(true)
     }
 

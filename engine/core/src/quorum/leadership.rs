@@ -4,15 +4,15 @@ use super::draft::Draft;
 use super::error::QuorumError;
 use super::member::{Candidacy, Member};
 use super::messages::{BeginEpochRequest, EndEpochRequest};
-use super::quorum_check::Checks;
+use super::room;
+use super::tenure::{Checks, Phase, Tenure};
 use super::term::Term;
 use crate::contents::log::Ends;
-use crate::contents::observed::Watch;
-use crate::contents::replicas::Replicas;
+use crate::contents::replicas::{Replica, Replicas};
 use crate::error::EngineError;
-use crate::sync::Mutex;
 use crate::values::election::ReplicaKey;
 use crate::values::ids::{Epoch, Leader, NodeId, Offset};
+use crate::values::outcome::append::AppendError;
 use futures_util::future::{Either, select};
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_image::Image;
@@ -21,9 +21,11 @@ use std::fmt;
 use std::pin::pin;
 use std::sync::Arc;
 
-/// The right to append in one epoch. Only a [campaign](Member::campaign) gives it. Clones share it.
+/// The right to append in one epoch. Get it from [`Member::wait_for_leadership`]. Clones share it.
 ///
-/// While it lasts, [`Member::answer_fetch`] serves and counts the followers. A record is committed when it is durable on a majority of the
+/// [`Member::run`] keeps a clone, and calls `activate`, `announcements`, `check_quorum`, and `hand_over`.
+///
+/// While it lasts, the member serves and counts the followers. A record is committed when it is durable on a majority of the
 /// voters, together with a record of this epoch.
 ///
 /// It ends when the node hears of a newer epoch, when a queued append fails, with [`resign`](Leadership::resign) or a failed
@@ -32,23 +34,8 @@ use std::sync::Arc;
 #[derive(Clone)]
 #[must_use = "a leadership that is dropped ends"]
 pub struct Leadership {
-    inner: Arc<Inner>,
-}
-
-struct Inner {
+    inner: Arc<Tenure>,
     member: Member,
-    term: Term,
-    phase: Mutex<Phase>,
-    checks: Mutex<Checks>,
-    activation: futures_util::lock::Mutex<()>,
-    /// With it, followers can fetch a batch during its sync.
-    _watch: Watch,
-}
-
-enum Phase {
-    Elected,
-    Active(Box<Draft>),
-    HandingOver,
 }
 
 /// Records that are queued. Dropping it does not take them back.
@@ -59,14 +46,32 @@ pub struct Commit {
     pub(super) end: Offset,
 }
 
-/// A voter or an observer that has fetched; see [`Leadership::replicas`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Replica {
-    /// The node. A voter has the key of its entry in the voter set.
-    pub key: ReplicaKey,
-    /// The end of what it has of the leader's log. That is 0 while it diverges or fetches a snapshot.
-    pub end: Offset,
+impl Member {
+    /// The leadership of this node, if it accepts appends now. Otherwise, send your client to the leader of
+    /// the [`election`](Member::election), or let it try again.
+    pub fn leadership(&self) -> Option<Leadership> {
+        let leadership = self.lasting_leadership()?;
+        leadership.with_draft(|_| Ok(())).is_ok().then_some(leadership)
+    }
+
+    /// Waits until this node has a [`leadership`](Member::leadership). To get each one once, wait until it
+    /// has [`ended`](Leadership::ended) before the next call.
+    ///
+    /// # Errors
+    /// The log is closed or fenced.
+    pub async fn wait_for_leadership(&self) -> Result<Leadership, EngineError> {
+        let failure = self.log().wait_from(Offset(i64::MAX), |_| self.log().check_writable().err());
+        match select(pin!(self.wait_for_news(|_| self.leadership())), pin!(failure)).await {
+            Either::Left((leadership, _)) => Ok(leadership),
+            Either::Right((failure, _)) => Err(failure.map_err(AppendError::from)?.into()),
+        }
+    }
+
+    /// The leadership of this node, also if it is not active.
+    pub(super) fn lasting_leadership(&self) -> Option<Leadership> {
+        let inner = self.inner.news.view().leadership.upgrade()?;
+        inner.term.check().is_ok().then(|| Leadership { inner, member: self.clone() })
+    }
 }
 
 impl Leadership {
@@ -81,14 +86,7 @@ impl Leadership {
         log.start_counting(Replicas::new(epoch, member.key()));
 
         // From here on, an error or a dropped future ends the term.
-        let inner = Inner {
-            member: member.clone(),
-            term: Term { log: log.clone(), epoch },
-            phase: Mutex::new(Phase::Elected),
-            checks: Mutex::default(),
-            activation: futures_util::lock::Mutex::new(()),
-            _watch: log.watch(),
-        };
+        let inner = Arc::new(Tenure::new(Term { log: log.clone(), epoch }));
         let Ends { end, high_watermark, .. } = log.ends();
         if let Err(error) = log.become_leader(epoch, &own_entry, granting).await {
             return if log.has_passed(epoch) { Ok(None) } else { Err(error.into()) };
@@ -96,8 +94,10 @@ impl Leadership {
 
         member.inner.setbacks.lock().begin_leadership(high_watermark);
         *inner.checks.lock() = Checks::new(member, candidacy.since, end);
-        member.inner.contact.lock().obstacle = None;
-        Ok(Some(Leadership { inner: Arc::new(inner) }))
+        member.inner.contact.lock().forget_troubles();
+
+        member.inner.news.change(|news| news.leadership = Arc::downgrade(&inner));
+        Ok(Some(Leadership { inner, member: member.clone() }))
     }
 
     /// The epoch.
@@ -126,12 +126,13 @@ impl Leadership {
             if let phase @ Phase::Elected = &mut *self.inner.phase.lock() {
                 *phase = Phase::Active(Box::new(draft));
             }
+            self.member().inner.news.wake_all();
         }
         self.with_draft(|_| Ok(()))
     }
 
     /// The state of the cluster with all records of this leader, **also those that are not committed yet**. Decide on the next records with
-    /// it. Answer clients from the [loader](Member::loader).
+    /// it. Answer clients with [`read`](Leadership::read).
     ///
     /// # Errors
     /// The leadership is not [active](Leadership::activate), or over.
@@ -147,7 +148,7 @@ impl Leadership {
     ///
     /// # Errors
     /// A record does not fit the [`image`](Leadership::image), such as a second topic with one name; a Kafka controller could not
-    /// replay it; it begins or ends a transaction; the queue is full (`Retry`); or the leadership is not [active](Leadership::activate). These
+    /// replay it; it begins or ends a transaction; there is no [`room`](Leadership::room) (`Retry`); or the leadership is not [active](Leadership::activate). These
     /// refusals change nothing, and the leadership continues.
     pub fn append<'a, R: Into<MetadataRecord<'a>>>(
         &self,
@@ -156,7 +157,10 @@ impl Leadership {
         // The caller's iterator may ask for the image, so it runs outside of the lock.
         let records: Vec<MetadataRecord<'a>> = records.into_iter().map(Into::into).collect();
 
-        let end = self.with_draft(|draft| draft.append(self.term(), &records))?;
+        let end = self.with_draft(|draft| {
+            room::check(self.term(), draft)?;
+            draft.append(self.term(), &records)
+        })?;
         Ok(Commit { term: self.term().clone(), end })
     }
 
@@ -191,7 +195,7 @@ impl Leadership {
 
         let reason = self.inner.checks.lock().run(self.member(), term)?;
         if let Some(reason) = reason {
-            term.end();
+            let _ = self.resign();
             self.member().note_obstacle(reason.clone());
             return Err(reason.into());
         }
@@ -206,10 +210,11 @@ impl Leadership {
         Ok(())
     }
 
-    /// The voters and observers that have fetched. The list is empty after the end of the leadership.
+    /// The state of the other nodes, as Kafka's DescribeQuorum shows it. One of the
+    /// [`voters`](Member::voters) is missing until its first fetch in this epoch. An observer is left out
+    /// after a few seconds of silence. The list is empty after the end of the leadership.
     pub fn replicas(&self) -> Vec<Replica> {
-        let replica = |(key, end)| Replica { key, end };
-        self.term().with_replicas(|replicas, _| replicas.ends().map(replica).collect()).unwrap_or_default()
+        self.term().with_replicas(|replicas, voters| replicas.describe(voters)).unwrap_or_default()
     }
 
     /// Refuses new appends, waits until the queued ones are committed or `timer` ends, and [resigns](Leadership::resign). After that commit, no
@@ -225,16 +230,16 @@ impl Leadership {
     }
 
     /// Ends the leadership at once, if it has not ended. Send the result to its successors, so that they need not wait for their timers.
+    /// [`Member::run`] does that itself, so drop the result there.
     pub fn resign(&self) -> EndEpochRequest {
-        let mut successors: Vec<ReplicaKey> = self.member().voters().iter().map(ReplicaKey::from).collect();
-        successors.retain(|voter| voter.id != self.member().id());
-        // After the end, nothing is known of their logs, and any order will do.
-        let _ = self
-            .term()
-            .with_replicas(|replicas, _| successors.sort_by_key(|voter| Reverse(replicas.rank(*voter))));
+        let request = self.inner.resignation.get_or_init(|| EndEpochRequest {
+            cluster: self.member().cluster(),
+            leader: self.leader(),
+            successors: self.successors(),
+        });
 
         self.term().end();
-        EndEpochRequest { cluster: self.member().cluster(), leader: self.leader(), successors }
+        request.clone()
     }
 
     /// Waits for the end of the leadership, and returns the reason.
@@ -243,7 +248,7 @@ impl Leadership {
     }
 
     pub(super) fn member(&self) -> &Member {
-        &self.inner.member
+        &self.member
     }
 
     pub(super) fn term(&self) -> &Term {
@@ -267,6 +272,16 @@ impl Leadership {
 
     fn leader(&self) -> Leader {
         Leader { node: self.member().id(), epoch: self.epoch() }
+    }
+
+    fn successors(&self) -> Vec<ReplicaKey> {
+        let mut successors: Vec<ReplicaKey> = self.member().voters().iter().map(ReplicaKey::from).collect();
+        successors.retain(|voter| voter.id != self.member().id());
+        // After the end, nothing is known of their logs, and any order will do.
+        let _ = self
+            .term()
+            .with_replicas(|replicas, _| successors.sort_by_key(|voter| Reverse(replicas.rank(*voter))));
+        successors
     }
 
     async fn first_draft(&self) -> Result<Draft, EngineError> {
@@ -297,12 +312,6 @@ impl Commit {
     /// Dropping the future loses nothing; call it again.
     pub async fn committed(&self) -> Result<Offset, EngineError> {
         self.term.committed(self.end).await.map(|()| self.end)
-    }
-}
-
-impl Drop for Inner {
-    fn drop(&mut self) {
-        self.term.end();
     }
 }
 

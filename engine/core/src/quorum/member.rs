@@ -1,15 +1,17 @@
-//! The handle of a started node: its start, its close, and its election. Its other calls are in the files of their roles.
+//! The handle of a started node: its open, its close, and its election. Its other calls are in the files of their roles.
 
+use super::contact::{Contact, News};
 use super::error::QuorumError;
 use super::messages::{Answer, Cluster, Refusal};
 use super::setbacks::Setbacks;
 use crate::contents::log::Ends;
+use crate::contents::observed::Observed;
 use crate::contents::vote::VoteChange;
 use crate::error::EngineError;
 use crate::loader::Loader;
 use crate::log::handle::MetadataLog;
 use crate::metrics::Metrics;
-use crate::node::{ClusterId, Node, NodeConfig};
+use crate::node::{ClusterId, IdentityFiles, Node, NodeConfig, Timers};
 use crate::sync::Mutex;
 use crate::values::config::{LogConfig, Role};
 use crate::values::election::{Election, ReplicaKey, distinct_voters};
@@ -26,6 +28,10 @@ use std::time::Duration;
 
 /// A voter or an observer of a quorum, with its open log and its loader.
 ///
+/// [`start`](Member::start) it, let it [`run`](Member::run), and pass it the requests that it must
+/// [`answer`](Member::answer). Append with its [`leadership`](Member::leadership), and read from its
+/// [`loader`](Member::loader).
+///
 /// Clones share it, and any of its calls may run at the same time. You can drop each future: a vote or an epoch may then be stored
 /// anyway, which is safe.
 #[derive(Clone)]
@@ -36,15 +42,22 @@ pub struct Member {
 pub(super) struct Inner {
     key: ReplicaKey,
     config: NodeConfig,
-    cluster_id: ClusterId,
+    /// Those of `config`. If they are invalid, `run` refuses them, and these are the defaults.
+    pub(super) timers: Timers,
+    pub(super) cluster_id: ClusterId,
+    /// Weak, because it holds the locks of the directories.
+    pub(super) identity: Weak<IdentityFiles>,
     /// The ids in `config`, in the form that each request shares.
     static_voters: Arc<BTreeSet<NodeId>>,
     log: MetadataLog,
     loader: Loader,
     report: OpenReport,
     /// The locks of the directories, unless the program keeps them.
-    node: Mutex<Option<Node>>,
+    pub(super) node: Mutex<Option<Node>>,
     pub(super) contact: Mutex<Contact>,
+    pub(super) news: Observed<News>,
+    /// `run` holds this lock.
+    pub(super) running: futures_util::lock::Mutex<()>,
     pub(super) setbacks: Mutex<Setbacks>,
     /// A campaign holds this lock. It leaves its candidacy here if it has lost the round of votes.
     pub(super) campaign: futures_util::lock::Mutex<Option<Candidacy>>,
@@ -59,48 +72,10 @@ pub(super) struct Candidacy {
     pub(super) was_denied: bool,
 }
 
-/// What the node remembers of its messages with the others since its start.
-///
-/// A voter grants no pre-vote while its leader is known to be alive.
-#[derive(Default)]
-pub(super) struct Contact {
-    /// The epoch whose leader has answered a follower that still exists.
-    pub(super) heard: Weak<Epoch>,
-    /// The last epoch whose leader has resigned. Its last answer to a fetch may arrive after that.
-    pub(super) resigned: Option<Epoch>,
-    /// A node has refused this one because of its static voters.
-    pub(super) has_met_other_voter_set: bool,
-    /// The newest epoch that this node has begun to store because another one has named it.
-    pub(super) newest_epoch: Epoch,
-    pub(super) obstacle: Option<QuorumError>,
-}
-
-impl Contact {
-    fn hear_of(&mut self, epoch: Epoch) {
-        self.newest_epoch = self.newest_epoch.max(epoch);
-    }
-
-    pub(super) fn has_leader_in(&self, epoch: Epoch) -> bool {
-        self.heard.upgrade().as_deref() == Some(&epoch) && self.resigned != Some(epoch)
-    }
-}
-
 impl Member {
-    /// Locks the directories, recovers the log from any crash, and starts the loader. A voter must be [formatted](crate::format::format)
-    /// before its first start.
-    ///
-    /// # Errors
-    /// Those of [`Node::start`] and [`open`](Member::open).
-    pub async fn start(config: NodeConfig) -> Result<Member, EngineError> {
-        let node = Node::start(config).await?;
-        let member = Member::open(&node, node.log_config()).await?;
-
-        *member.inner.node.lock() = Some(node);
-        Ok(member)
-    }
-
-    /// As [`start`](Member::start), for a node that you have started and keep, for example with an
-    /// [executor](crate::node::StartOptions::executor). Take `options` from [`Node::log_config`]. Role, ids, and voters are always those of the node.
+    /// As [`start`](Member::start), for a [`Node`] that you have started and keep. Most programs only need the
+    /// [`builder`](Member::builder). Take `options` from [`Node::log_config`]. Role, ids, and voters are
+    /// always those of the node.
     ///
     /// # Errors
     /// Those of [`MetadataLog::open`] and [`Loader::start`].
@@ -118,13 +93,17 @@ impl Member {
         let inner = Inner {
             key: ReplicaKey { id: config.node_id(), directory_id },
             static_voters: Arc::new(config.static_voters().iter().map(|voter| voter.id).collect()),
+            timers: config.timers().unwrap_or_default(),
             config,
             cluster_id: node.cluster_id().clone(),
+            identity: Arc::downgrade(&node.identity_files()),
             loader: Loader::start(node, &log)?,
             log,
             report,
             node: Mutex::new(None),
             contact: Mutex::default(),
+            news: Observed::new(News::default()),
+            running: futures_util::lock::Mutex::new(()),
             setbacks: Mutex::default(),
             campaign: futures_util::lock::Mutex::new(None),
         };
@@ -225,18 +204,26 @@ impl Member {
         Ok(self.log().election_changed(seen).await?)
     }
 
-    /// The last reason why this node has lost a campaign or a `check_quorum`, or why a leader has refused its
-    /// fetch. `None` as soon as it is elected or served. Each new reason is also a warning of `tracing`.
+    /// The last reason why this node neither leads nor follows: it has lost a campaign or its majority, no
+    /// leader serves it, or a step of [`run`](Member::run) has failed. `None` as soon as it is elected or
+    /// served. Each new reason is also a warning of `tracing`.
     pub fn obstacle(&self) -> Option<QuorumError> {
         self.inner.contact.lock().obstacle.clone()
     }
 
     pub(super) fn note_obstacle(&self, obstacle: QuorumError) {
-        let text = obstacle.to_string();
-        let before = self.inner.contact.lock().obstacle.replace(obstacle);
-        if before.is_none_or(|before| before.to_string() != text) {
+        self.inner.contact.lock().obstacle = Some(obstacle.clone());
+        self.warn_once(format!("{:#}", EngineError::from(obstacle)));
+    }
+
+    pub(super) fn warn_once(&self, text: String) {
+        if self.inner.contact.lock().note_warning(&text) {
             tracing::warn!(target: target!(), "{text}");
         }
+    }
+
+    pub(super) async fn wait_for_news<T>(&self, find: impl FnMut(News) -> Option<T>) -> T {
+        self.inner.news.wait(find).await.expect("the news are never closed")
     }
 
     /// Stores a newer epoch or a new leader that an answer names. Give it the answers to [announcements](super::Leadership::announcements);
@@ -247,7 +234,7 @@ impl Member {
     pub async fn learn<R, T>(&self, answer: &Answer<R, T>) -> Result<(), EngineError> {
         // This is no error, because one wrong address must not keep the other voters from having a leader.
         if let Err(error) = self.admit_sender(answer) {
-            tracing::warn!(target: target!(), "{error}");
+            self.warn_once(error.to_string());
             return Ok(());
         }
         self.learn_from_own_cluster(answer).await
@@ -304,7 +291,7 @@ impl Member {
         }
     }
 
-    pub(super) fn answer<R, T>(
+    pub(super) fn answer_with<R, T>(
         &self,
         request: R,
         election: Election,

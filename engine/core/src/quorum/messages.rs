@@ -1,15 +1,45 @@
 //! What the nodes of a quorum send to each other. No I/O.
 //!
 //! A network must carry each field and each variant. So these types are exhaustive: a program that forgets one does not compile.
-//! The exception is `Refusal`, which travels as its code.
+//! The exceptions are `Refusal`, which travels as its code, and the lists of all requests and responses.
 
 use crate::log::fetch::FetchAnswer;
 use crate::values::election::ReplicaKey;
-use crate::values::ids::{Epoch, Leader, NodeId, Offset, SnapshotId};
+use crate::values::ids::{Endpoint, Epoch, Leader, NodeId, Offset, SnapshotId};
 use crate::values::position::EpochEnd;
 use crate::values::snapshot::transfer::SnapshotBytes;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+
+/// What [`Member::run`](super::Member::run) sends, and [`Member::answer`](super::Member::answer) takes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Request {
+    /// From a candidate.
+    Vote(VoteRequest),
+    /// From a follower, for records or for a part of a snapshot.
+    Fetch(FetchRequest),
+    /// From a leader, with its addresses. A static quorum does not need these.
+    BeginEpoch(BeginEpochRequest, Vec<Endpoint>),
+    /// From a leader that has resigned.
+    EndEpoch(EndEpochRequest),
+}
+
+/// The answer to the [`Request`] with the same name.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+#[must_use = "the sender of the request needs this response"]
+pub enum Response {
+    /// For a candidate.
+    Vote(Answer<VoteRequest, bool>),
+    /// For a follower. A refusal has the addresses of the leader that it names. Only a follower that has the
+    /// static voters in its configuration does not need these.
+    Fetch(Answer<FetchRequest, FetchReply>, Vec<Endpoint>),
+    /// For a leader.
+    BeginEpoch(Answer<BeginEpochRequest>),
+    /// For a leader that has resigned.
+    EndEpoch(Answer<EndEpochRequest>),
+}
 
 /// The cluster as the sender of a request knows it. The receiver refuses the request if it knows another one. `None` is not compared.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,13 +1,16 @@
-//! The recommended way to write a node. Your program brings timers and the network; the rules of safety are here.
+//! The recommended way to write a node. Your program brings the network; the rules and timers are here.
 //!
 //! | type | use |
 //! | --- | --- |
-//! | [`Member`] | A started node. It answers each request, in any role, and [campaigns](Member::campaign). |
-//! | [`Leadership`] | The result of a campaign that was won. It appends records, and changes the voters. |
-//! | [`Follower`] | Gives the next fetch, and takes its answer. |
+//! | [`Member`] | A started node. Let it [`run`](Member::run), and [`answer`](Member::answer) each request. |
+//! | [`Leadership`] | While the node leads: appends, linearizable reads, and changes of the voters. |
 //! | [`Subscription`] | The committed records, on any node. |
 //!
-//! Requests and [answers](Answer) are plain values with the fields of Kafka's messages, but without addresses. Your network may lose, delay, and
+//! [`Follower`], [`Member::campaign`], and the `answer_*` calls are the steps of `run` and `answer`. Only a
+//! loop of your own needs them.
+//!
+//! A [`Request`] and its [`Response`] are plain values with the fields of Kafka's messages. With the feature
+//! `serde`, they have `Serialize` and `Deserialize`. Your network may lose, delay, and
 //! repeat them. It must not forge them: as in Kafka, a node believes what another one says.
 //!
 //! `docs/embedding.md` in the repository leads from a first program to a voter in a quorum of Kafka controllers.
@@ -18,33 +21,44 @@
 // It takes no lock of the log itself: `log/leader_steps.rs` and `log/member_steps.rs` have the steps for that.
 // A leadership may call the log while it has locked its phase, its checks, or the setbacks.
 
+mod builder;
 mod candidacy;
+mod cluster_id;
+mod contact;
 mod controller_rules;
 mod draft;
 mod endpoints;
 mod error;
 mod fetches;
 mod follower;
+mod kraft_version;
 mod leadership;
 mod lost_log;
 mod member;
 mod messages;
 mod new_voter;
 mod quorum_check;
+mod reads;
+mod room;
 mod round;
+mod run;
 mod setbacks;
 mod slow_disks;
 mod subscription;
+mod tenure;
 mod term;
 mod voter_changes;
 mod voting;
 
+pub use crate::contents::replicas::Replica;
+pub use builder::MemberBuilder;
 pub use error::QuorumError;
 pub use follower::Follower;
-pub use leadership::{Commit, Leadership, Replica};
+pub use leadership::{Commit, Leadership};
 pub use member::Member;
 pub use messages::{
-    Answer, BeginEpochRequest, Cluster, EndEpochRequest, FetchReply, FetchRequest, Refusal, VoteRequest,
-    Wanted,
+    Answer, BeginEpochRequest, Cluster, EndEpochRequest, FetchReply, FetchRequest, Refusal, Request,
+    Response, VoteRequest, Wanted,
 };
+pub use run::Peer;
 pub use subscription::{Event, Records, Subscription};

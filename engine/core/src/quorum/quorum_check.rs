@@ -10,6 +10,7 @@
 use super::error::QuorumError;
 use super::member::Member;
 use super::slow_disks::{SLOW_WRITE, WAIT_MAX, WRITES_OF_ELECTION};
+use super::tenure::{Checks, Moment};
 use super::term::Term;
 use crate::error::EngineError;
 use crate::values::ids::Offset;
@@ -17,23 +18,6 @@ use std::time::Duration;
 
 /// A grace is this many times as long as the wait that has caused it.
 const GRACE_FACTOR: u32 = 4;
-
-/// What a leader remembers from one check to the next.
-#[derive(Default)]
-pub(super) struct Checks {
-    own_grace: Duration,
-    others_grace: Duration,
-    last_check: Moment,
-    /// From here on, the followers must store records. A period ends with a check, but not with each one.
-    period: Moment,
-}
-
-/// A time, and the end of the log then.
-#[derive(Default, Clone, Copy)]
-struct Moment {
-    at: Duration,
-    end: Offset,
-}
 
 impl Checks {
     /// For a node that leads from now on. Its log has ended at `end` before its epoch.

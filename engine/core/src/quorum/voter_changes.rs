@@ -23,8 +23,10 @@ impl Leadership {
     /// were committed at the call. The second [`check_quorum`](Leadership::check_quorum) ends that wait.
     ///
     /// # Errors
-    /// `Retry` until the last change is committed, and if the node has not caught up. The quorum is static, the id is that of a voter, or no
-    /// endpoint is for the first controller listener of the leader. These refusals change nothing.
+    /// `Retry` until the last change is committed, and if the node has not caught up or has no
+    /// [cluster id](super::Member::cluster_id). The quorum is [static](Leadership::upgrade_kraft_version), the id
+    /// is that of a voter, or no endpoint is for the first controller listener of the leader. These refusals
+    /// change nothing.
     ///
     /// # Cancel safety
     /// Dropping the future changes nothing.
@@ -40,6 +42,9 @@ impl Leadership {
         self.with_draft(|draft| self.check_new(&self.changeable_voters(draft)?, &new))?;
 
         self.wait_for_fetch(key).await?;
+        if !self.term().with_replicas(|replicas, _| replicas.names_cluster(key))? {
+            return Err(QuorumError::NoClusterId { node: id }.into());
+        }
 
         // A Kafka broker fetches as a controller does.
         let image = self.image()?;
@@ -133,7 +138,7 @@ impl Leadership {
         Ok(self.member().check_endpoints(node, &new.endpoints)?)
     }
 
-    async fn wait_for_fetch(&self, key: ReplicaKey) -> Result<(), EngineError> {
+    pub(super) async fn wait_for_fetch(&self, key: ReplicaKey) -> Result<(), EngineError> {
         let end = self.term().log.high_watermark();
         self.term().with_replicas(|replicas, _| replicas.await_fetch(key, end))?;
 
@@ -149,11 +154,11 @@ impl Leadership {
 
     fn changeable_voters(&self, draft: &Draft) -> Result<Vec<Voter>, EngineError> {
         let log = &self.term().log;
-        if log.kraft_version() == 0 {
-            return Err(QuorumError::StaticQuorum.into());
-        }
         if log.high_watermark() < draft.voters_end {
             return Err(QuorumError::ChangePending.into());
+        }
+        if log.kraft_version() == 0 {
+            return Err(QuorumError::StaticQuorum.into());
         }
         Ok(self.member().voters())
     }
@@ -162,20 +167,28 @@ impl Leadership {
         &self,
         change: impl FnOnce(&mut Vec<Voter>) -> Result<(), EngineError>,
     ) -> Result<Commit, EngineError> {
-        let term = self.term();
         self.with_draft(|draft| {
             let mut voters = self.changeable_voters(draft)?;
             change(&mut voters)?;
-
-            let record = ControlRecord::Voters(VoterSet { voters, ..VoterSet::default() });
-            let batch = term.log.control_batch(term.epoch, [record])?;
-
-            let queued = term.log.append_as_leader(term.epoch, batch);
-            let end =
-                queued.map_err(|error| term.check().err().unwrap_or_else(|| error.into()))?.appended.end();
-            draft.voters_end = end;
-            draft.advance_to(term, end);
-            Ok(Commit { term: term.clone(), end })
+            self.append_voters(draft, None, voters)
         })
+    }
+
+    /// Appends one batch with the voters, and with `first` before them.
+    pub(super) fn append_voters(
+        &self,
+        draft: &mut Draft,
+        first: Option<ControlRecord<'_>>,
+        voters: Vec<Voter>,
+    ) -> Result<Commit, EngineError> {
+        let term = self.term();
+        let record = ControlRecord::Voters(VoterSet { voters, ..VoterSet::default() });
+        let batch = term.log.control_batch(term.epoch, first.into_iter().chain([record]))?;
+
+        let queued = term.log.append_as_leader(term.epoch, batch);
+        let end = queued.map_err(|error| term.check().err().unwrap_or_else(|| error.into()))?.appended.end();
+        draft.voters_end = end;
+        draft.advance_to(term, end);
+        Ok(Commit { term: term.clone(), end })
     }
 }

@@ -6,6 +6,7 @@ use crate::error::EngineError;
 use crate::values::election::{Election, ReplicaKey};
 use crate::values::ids::{Epoch, Leader, Offset};
 use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
+use std::time::Duration;
 
 impl Member {
     /// Decides on a vote or a pre-vote. A vote and its epoch are durable on return. A pre-vote stores only a newer epoch.
@@ -19,7 +20,7 @@ impl Member {
         self.log().check_writable()?;
         let election = self.election();
         if let Err(refusal) = self.check_vote(&request, election) {
-            return Ok(self.answer(request, election, Err(refusal)));
+            return Ok(self.answer_with(request, election, Err(refusal)));
         }
         if request.is_pre_vote {
             // No leader of a lower epoch serves the sender, and perhaps none can reach it.
@@ -30,7 +31,7 @@ impl Member {
         let may_grant = self.check_receiver(request.voter).and_then(|()| self.may_vote_for(&request));
         if may_grant != Ok(true) {
             self.enter(request.epoch, None).await?;
-            return Ok(self.answer(request, self.election(), may_grant));
+            return Ok(self.answer_with(request, self.election(), may_grant));
         }
 
         if request.position.end_offset > Offset::ZERO {
@@ -40,7 +41,7 @@ impl Member {
             VoteOutcome::OldEpoch(_) => Err(Refusal::OldEpoch),
             outcome => Ok(outcome == VoteOutcome::Granted),
         };
-        Ok(self.answer(request, self.election(), result))
+        Ok(self.answer_with(request, self.election(), result))
     }
 
     /// Stores the leader that announces itself. It is durable on return.
@@ -54,11 +55,11 @@ impl Member {
         let accepted = self.accept_leader(&request.cluster, request.leader).await?;
         let result = accepted.and_then(|()| self.check_receiver(request.voter));
 
-        Ok(self.answer(request, self.election(), result))
+        Ok(self.answer_with(request, self.election(), result))
     }
 
-    /// Notes that the leader has resigned, so that this node grants pre-votes. If the result is `Ok`, shorten your timer by the
-    /// [place](EndEpochRequest::place_of) of this node among the successors.
+    /// Notes that the leader has resigned, so that this node grants pre-votes. If the result is `Ok`, a loop
+    /// of your own shortens its timer by the [place](EndEpochRequest::place_of) of this node.
     ///
     /// # Errors
     /// Those of [`answer_begin_epoch`](Member::answer_begin_epoch).
@@ -68,10 +69,22 @@ impl Member {
     ) -> Result<Answer<EndEpochRequest>, EngineError> {
         let result = self.accept_leader(&request.cluster, request.leader).await?;
         if result.is_ok() {
-            self.inner.contact.lock().resigned = Some(request.leader.epoch);
+            let epoch = request.leader.epoch;
+            self.inner.contact.lock().resigned = Some(epoch);
+            self.inner.news.change(|news| news.turn = Some((epoch, self.pause_as_successor(&request))));
         }
 
-        Ok(self.answer(request, self.election(), result))
+        Ok(self.answer_with(request, self.election(), result))
+    }
+
+    /// As in Kafka, the pause doubles with each place after the first.
+    fn pause_as_successor(&self, request: &EndEpochRequest) -> Duration {
+        let longest = self.inner.timers.election_backoff_max;
+        match request.place_of(self.id()) {
+            Some(0) => Duration::ZERO,
+            Some(place) => longest / (1 << (request.successors.len() - place).min(31)),
+            None => longest,
+        }
     }
 
     fn check_vote(&self, request: &VoteRequest, election: Election) -> Result<(), Refusal> {
@@ -102,7 +115,7 @@ impl Member {
             let is_ready = !has_leader && self.slow_write().is_none();
             Ok(is_ready && self.may_vote_for(&request)? && !request.position.is_behind(self.log().position()))
         });
-        self.answer(request, election, result)
+        self.answer_with(request, election, result)
     }
 
     fn check_receiver(&self, voter: ReplicaKey) -> Result<(), Refusal> {

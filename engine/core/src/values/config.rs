@@ -104,6 +104,9 @@ pub struct LogConfig {
     /// Most bytes that wait for the disk. Above it, `append_*` fail with `QueueFull`, and
     /// [`reserve`](crate::MetadataLog::reserve) waits.
     pub queue_bytes_max: usize,
+    /// While this many of its records are not committed, a `Leadership` refuses appends, and its `room`
+    /// waits. One append may exceed it. The default, ten million, is more than the default queue holds.
+    pub uncommitted_records_max: u64,
     /// Check that this build can read the metadata records, at append and while open scans the log. A log of a newer build
     /// is then refused instead of being misread. New snapshots are checked, too: see
     /// [`SnapshotWriter::append`](crate::snapshot::SnapshotWriter::append). Switch it off for a log that has other records.
@@ -139,6 +142,7 @@ impl Default for LogConfig {
             preallocation: Preallocation::Zeroed(16 << 20),
             tail_cache_bytes_max: 4 << 20,
             queue_bytes_max: 64 << 20,
+            uncommitted_records_max: 10_000_000,
             check_records: true,
             load_threads: None,
             retention_hold: None,
@@ -182,6 +186,7 @@ impl LogConfig {
             ("group_bytes_max", self.group_bytes_max as u64, 1, bytes_max),
             ("group_batches_max", self.group_batches_max as u64, 1, bytes_max),
             ("queue_bytes_max", self.queue_bytes_max as u64, 1, u64::MAX),
+            ("uncommitted_records_max", self.uncommitted_records_max, 1, u64::MAX),
             ("preallocation", self.preallocation.bytes(), 0, bytes_max),
         ] {
             if !(lowest..=highest).contains(&given) {

@@ -1,0 +1,72 @@
+//! What a node remembers of its messages with the others since its start, and of its troubles. No I/O.
+
+use super::error::QuorumError;
+use super::tenure::Tenure;
+use crate::contents::observed::View;
+use crate::values::ids::{Endpoint, Epoch, Leader};
+use std::collections::VecDeque;
+use std::sync::Weak;
+use std::time::Duration;
+
+/// A node that asks several others in turn meets several troubles in turn.
+const WARNINGS_KEPT: usize = 16;
+
+/// A voter grants no pre-vote while its leader is known to be alive.
+#[derive(Default)]
+pub(super) struct Contact {
+    /// The epoch whose leader has answered a follower that still exists.
+    pub(super) heard: Weak<Epoch>,
+    /// The last epoch whose leader has resigned. Its last answer to a fetch may arrive after that.
+    pub(super) resigned: Option<Epoch>,
+    /// A node has refused this one because of its static voters.
+    pub(super) has_met_other_voter_set: bool,
+    /// The newest epoch that this node has begun to store because another one has named it.
+    pub(super) newest_epoch: Epoch,
+    /// The addresses that a leader has sent with its announcement.
+    pub(super) announced: Option<(Leader, Vec<Endpoint>)>,
+    pub(super) obstacle: Option<QuorumError>,
+    /// The last warnings since the node was served or elected.
+    warnings: VecDeque<String>,
+}
+
+/// What tasks wait for, apart from the log.
+#[derive(Default, Clone)]
+pub(super) struct News {
+    /// The newest one. Waiting tasks are woken at its begin, and when it becomes active.
+    pub(super) leadership: Weak<Tenure>,
+    /// The leader of this epoch has resigned, and this node should campaign after this pause.
+    pub(super) turn: Option<(Epoch, Duration)>,
+}
+
+impl View for News {
+    type Seen = News;
+
+    fn view(&self) -> News {
+        self.clone()
+    }
+}
+
+impl Contact {
+    pub(super) fn hear_of(&mut self, epoch: Epoch) {
+        self.newest_epoch = self.newest_epoch.max(epoch);
+    }
+
+    pub(super) fn has_leader_in(&self, epoch: Epoch) -> bool {
+        self.heard.upgrade().as_deref() == Some(&epoch) && self.resigned != Some(epoch)
+    }
+
+    /// False if this warning was given recently.
+    pub(super) fn note_warning(&mut self, text: &str) -> bool {
+        let is_new = self.warnings.iter().all(|known| known != text);
+        if is_new {
+            self.warnings.push_front(text.to_owned());
+            self.warnings.truncate(WARNINGS_KEPT);
+        }
+        is_new
+    }
+
+    pub(super) fn forget_troubles(&mut self) {
+        self.obstacle = None;
+        self.warnings.clear();
+    }
+}

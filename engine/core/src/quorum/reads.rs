@@ -1,0 +1,47 @@
+//! Linearizable reads.
+//!
+//! A leader may have a successor of which it has not heard. So a read waits for the commit of a record that
+//! was appended after the read began. All records that any leader has acknowledged before are earlier in the
+//! log than that one. This needs no clock, and no message that Kafka lacks.
+//!
+//! A read first waits for the records that are queued. So the reads that come during one commit share the
+//! next record, and they append none if another client has.
+
+use super::leadership::Leadership;
+use crate::error::EngineError;
+use kraftlog_codecs::metadata::NoOpRecord;
+use kraftlog_image::Image;
+
+impl Leadership {
+    /// The committed state of the cluster, with each record that any leader has acknowledged before this
+    /// call: a linearizable read.
+    ///
+    /// It waits for one or two commits. If nobody else appends meanwhile, it appends a `NoOpRecord`, which
+    /// concurrent reads share. An only voter appends nothing.
+    ///
+    /// # Errors
+    /// The leadership is not active, or has ended first; ask the next leader.
+    ///
+    /// # Cancel safety
+    /// Dropping the future loses nothing.
+    #[doc(alias = "read_index", alias = "barrier", alias = "linearizable")]
+    pub async fn read(&self) -> Result<Image, EngineError> {
+        let term = self.term();
+        let end = self.with_draft(|draft| Ok(draft.end()))?;
+        term.committed(end).await?;
+
+        let proof = self.with_draft(|draft| {
+            if draft.end() > end {
+                Ok(end + 1)
+            } else if self.member().is_only_voter() {
+                // That voter set is committed, so nobody else can be elected.
+                Ok(end)
+            } else {
+                draft.append(term, &[NoOpRecord::default().into()])
+            }
+        })?;
+        term.committed(proof).await?;
+
+        Ok(self.member().loader().wait_for(end).await?)
+    }
+}

@@ -1,0 +1,139 @@
+//! The loop of a member, and the answers to the requests of other loops. Safety depends on none of this.
+//!
+//! A node follows (`following.rs`) until it has won a campaign, and then leads (`leading.rs`) until that
+//! leadership ends. All of it is one future. It measures time only with the sleep of the program.
+
+mod fetching;
+mod following;
+mod leading;
+mod network;
+mod peers;
+
+pub use peers::Peer;
+
+use super::error::QuorumError;
+use super::member::Member;
+use super::messages::{Request, Response};
+use crate::error::EngineError;
+use fetching::Fetcher;
+use futures_util::future::{Either, select};
+use network::{Calls, Network, and_stay, first_of};
+use std::fmt::Display;
+use std::pin::pin;
+use std::time::Duration;
+
+impl Member {
+    /// Runs this voter or observer until `stop` ends: it finds the leader, follows, campaigns, leads, and
+    /// steps down if it cannot commit. Meanwhile, pass each incoming request to [`answer`](Member::answer),
+    /// and append with each [`leadership`](Member::wait_for_leadership).
+    ///
+    /// - `send` carries a request to a [`Peer`], and returns its response. It needs no timeout and no retry.
+    ///   Several of its futures can run at once, also for one peer. **The loop may drop them at any time**,
+    ///   so never reuse a connection whose response was not read.
+    /// - `sleep` is that of your runtime, such as `tokio::time::sleep`. The times are the
+    ///   [`Timers`](crate::node::Timers) of the configuration.
+    /// - After `stop`, a leader waits for its last commit, and hands over. Keep answering requests until
+    ///   this call returns, and then [`close`](Member::close) the node.
+    ///
+    /// The future starts no task and no thread. It is `Send` if the arguments and their futures are. After
+    /// most errors, it tries again; see [`obstacle`](Member::obstacle).
+    ///
+    /// # Errors
+    /// The node cannot continue: its log is closed or fenced, its loader has stopped, or it is the only voter
+    /// and must not lead. Also if a timer is invalid, or the node runs already.
+    ///
+    /// # Cancel safety
+    /// A leadership ends without a hand-over. You can run the node again.
+    pub async fn run<Sent, Slept, E>(
+        &self,
+        send: impl FnMut(Peer, Request) -> Sent,
+        sleep: impl FnMut(Duration) -> Slept,
+        stop: impl Future,
+    ) -> Result<(), EngineError>
+    where
+        Sent: Future<Output = Result<Response, E>>,
+        Slept: Future,
+        E: Display,
+    {
+        let _only_loop = self.inner.running.try_lock().ok_or(QuorumError::Running)?;
+        let network = Network::new(self, self.config().timers()?, (send, sleep));
+
+        let stopped = async {
+            stop.await;
+            Ok(())
+        };
+        follow_and_lead(&network, first_of(stopped, watch_loader(&network))).await
+    }
+
+    /// Answers a request of another node, in any role. What the response promises is durable.
+    ///
+    /// A fetch waits for news for up to 500 ms, with `sleep`. So answer requests concurrently, for example
+    /// with one task for each connection. A response has at most 8 MiB of records, or one larger batch.
+    ///
+    /// # Errors
+    /// The log is closed, or its disk has failed. Send no response then, and close the connection.
+    pub async fn answer<Slept: Future>(
+        &self,
+        request: Request,
+        sleep: impl FnOnce(Duration) -> Slept,
+    ) -> Result<Response, EngineError> {
+        Ok(match request {
+            Request::Vote(request) => Response::Vote(self.answer_vote(request).await?),
+            Request::Fetch(request) => {
+                let timer = async { drop(sleep(self.inner.timers.fetch_wait()).await) };
+                let answer = self.answer_fetch(request, timer).await?;
+
+                let endpoints = self.endpoints_for_refusal(&answer);
+                Response::Fetch(answer, endpoints)
+            }
+            Request::BeginEpoch(request, endpoints) => {
+                let answer = self.answer_begin_epoch(request).await?;
+                if answer.result.is_ok() && !endpoints.is_empty() {
+                    self.inner.contact.lock().announced = Some((answer.request.leader, endpoints));
+                }
+                Response::BeginEpoch(answer)
+            }
+            Request::EndEpoch(request) => Response::EndEpoch(self.answer_end_epoch(request).await?),
+        })
+    }
+}
+
+async fn follow_and_lead(
+    network: &Network<impl Calls>,
+    stop: impl Future<Output = Result<(), EngineError>>,
+) -> Result<(), EngineError> {
+    let mut stop = pin!(stop);
+    let mut patience = following::first_patience(network);
+    let mut resignation = None;
+
+    loop {
+        // The next leader needs the fetches of this node, so it does not wait for its successors first.
+        let leadership = {
+            let telling = and_stay(leading::tell_successors(network, resignation));
+            let following = following::until_elected(network, Fetcher::new(&network.member), patience);
+            match select(stop.as_mut(), pin!(first_of(telling, following))).await {
+                Either::Left((outcome, _)) => return outcome,
+                Either::Right((elected, _)) => leading::Held(elected?),
+            }
+        };
+
+        let outcome = leading::lead(network, &leadership.0, stop.as_mut()).await;
+        resignation = Some(leadership.0.resign());
+        if let Some(outcome) = outcome {
+            leading::tell_successors(network, resignation).await;
+            return outcome;
+        }
+        patience = following::election_patience(network);
+    }
+}
+
+/// A node without a loader could win each election, and would never become active.
+async fn watch_loader(network: &Network<impl Calls>) -> Result<(), EngineError> {
+    loop {
+        network.member.log().check_writable()?;
+        if let Some(error) = network.member.loader().status().stopped {
+            return Err(error.into());
+        }
+        network.sleep(network.timers.fetch_timeout / 2).await;
+    }
+}

@@ -1,0 +1,133 @@
+//! What the parts of the loop share: the calls of the program, their timeouts, and the handling of errors.
+
+use super::peers::Peer;
+use crate::error::EngineError;
+use crate::node::Timers;
+use crate::quorum::error::QuorumError;
+use crate::quorum::member::Member;
+use crate::quorum::messages::{Request, Response};
+use crate::sync::Mutex;
+use crate::values::error::ErrorKind;
+use crate::values::ids::NodeId;
+use futures_util::future::select;
+use std::fmt::Display;
+use std::future::pending;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// One name for the types of `send` and `sleep`.
+pub(super) trait Calls {
+    type Error: Display;
+    type Sent: Future<Output = Result<Response, Self::Error>>;
+    type Slept: Future;
+
+    fn send(&mut self, to: Peer, request: Request) -> Self::Sent;
+    fn sleep(&mut self, time: Duration) -> Self::Slept;
+}
+
+pub(super) struct Network<C> {
+    pub(super) member: Member,
+    pub(super) timers: Timers,
+    /// With this lock, the calls need not be `Sync`.
+    calls: Mutex<C>,
+}
+
+impl<SendFn, SleepFn, Sent, Slept, E> Calls for (SendFn, SleepFn)
+where
+    SendFn: FnMut(Peer, Request) -> Sent,
+    SleepFn: FnMut(Duration) -> Slept,
+    Sent: Future<Output = Result<Response, E>>,
+    Slept: Future,
+    E: Display,
+{
+    type Error = E;
+    type Sent = Sent;
+    type Slept = Slept;
+
+    fn send(&mut self, to: Peer, request: Request) -> Sent {
+        self.0(to, request)
+    }
+
+    fn sleep(&mut self, time: Duration) -> Slept {
+        self.1(time)
+    }
+}
+
+impl<C: Calls> Network<C> {
+    pub(super) fn new(member: &Member, timers: Timers, calls: C) -> Network<C> {
+        Network { member: member.clone(), timers, calls: Mutex::new(calls) }
+    }
+
+    pub(super) async fn sleep(&self, time: Duration) {
+        let slept = self.calls.lock().sleep(time);
+        slept.await;
+    }
+
+    pub(super) async fn timeout<T>(&self, limit: Duration, work: impl Future<Output = T>) -> Option<T> {
+        let timer = async {
+            self.sleep(limit).await;
+            None
+        };
+        first_of(async { Some(work.await) }, timer).await
+    }
+
+    /// `None` after a failure, which is a warning.
+    pub(super) async fn ask(&self, to: &Peer, request: Request, limit: Duration) -> Option<Response> {
+        let sent = self.calls.lock().send(to.clone(), request);
+        let answered = async { sent.await.map_err(|error| format!("{error:#}")) };
+
+        let reason = match self.timeout(limit, answered).await {
+            Some(Ok(response)) => return Some(response),
+            Some(Err(reason)) => reason,
+            None => format!("timeout after {} ms", limit.as_millis()),
+        };
+        self.member.warn_once(format!("no answer from {to}: {reason}"));
+        None
+    }
+
+    pub(super) async fn ask_voter(&self, id: NodeId, request: Request) -> Option<Response> {
+        self.ask(&self.member.voter_peer(id)?, request, self.timers.request_timeout).await
+    }
+
+    /// A random time below `limit`.
+    pub(super) fn random_time(&self, limit: Duration) -> Duration {
+        limit.mul_f64(self.member.log().rt().random() as f64 / u64::MAX as f64)
+    }
+
+    /// Notes the error as the obstacle of the node, unless it ends the loop.
+    pub(super) fn tolerate(&self, step: &'static str, error: EngineError) -> Result<(), EngineError> {
+        if error.kind() == ErrorKind::Fenced {
+            return Err(error);
+        }
+
+        let own = error.downcast_ref::<QuorumError>().cloned();
+        self.member
+            .note_obstacle(own.unwrap_or_else(|| QuorumError::Failed { step, error: Arc::new(error) }));
+        Ok(())
+    }
+
+    /// As [`tolerate`](Network::tolerate). But if an only voter must not lead, its clients would wait for ever.
+    pub(super) fn tolerate_as_leader(
+        &self,
+        step: &'static str,
+        error: EngineError,
+    ) -> Result<(), EngineError> {
+        let may_pass = matches!(error.kind(), ErrorKind::Retry | ErrorKind::LeadershipEnded);
+        if self.member.is_only_voter() && !may_pass {
+            return Err(error);
+        }
+        self.tolerate(step, error)
+    }
+}
+
+/// The result of the future that ends first. `one` is polled first.
+pub(super) async fn first_of<T>(one: impl Future<Output = T>, other: impl Future<Output = T>) -> T {
+    select(pin!(one), pin!(other)).await.factor_first().0
+}
+
+/// Does the work and never ends, so that it only runs beside the other future of [`first_of`].
+pub(super) async fn and_stay<T>(work: impl Future) -> T {
+    work.await;
+    pending().await
+}

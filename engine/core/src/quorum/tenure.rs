@@ -1,0 +1,63 @@
+//! What the clones of a leadership share. The member refers to it weakly, because it ends with the last clone.
+
+use super::draft::Draft;
+use super::messages::EndEpochRequest;
+use super::term::Term;
+use crate::contents::observed::Watch;
+use crate::sync::Mutex;
+use crate::values::ids::Offset;
+use std::sync::OnceLock;
+use std::time::Duration;
+
+pub(super) struct Tenure {
+    pub(super) term: Term,
+    pub(super) phase: Mutex<Phase>,
+    pub(super) checks: Mutex<Checks>,
+    pub(super) activation: futures_util::lock::Mutex<()>,
+    /// After the end, the order of the successors is not known any more.
+    pub(super) resignation: OnceLock<EndEpochRequest>,
+    /// With it, followers can fetch a batch during its sync.
+    _watch: Watch,
+}
+
+pub(super) enum Phase {
+    Elected,
+    Active(Box<Draft>),
+    HandingOver,
+}
+
+/// What a leader remembers from one check to the next; see `quorum_check.rs`.
+#[derive(Default)]
+pub(super) struct Checks {
+    pub(super) own_grace: Duration,
+    pub(super) others_grace: Duration,
+    pub(super) last_check: Moment,
+    /// From here on, the followers must store records. A period ends with a check, but not with each one.
+    pub(super) period: Moment,
+}
+
+/// A time, and the end of the log then.
+#[derive(Default, Clone, Copy)]
+pub(super) struct Moment {
+    pub(super) at: Duration,
+    pub(super) end: Offset,
+}
+
+impl Tenure {
+    pub(super) fn new(term: Term) -> Tenure {
+        Tenure {
+            _watch: term.log.watch(),
+            term,
+            phase: Mutex::new(Phase::Elected),
+            checks: Mutex::default(),
+            activation: futures_util::lock::Mutex::new(()),
+            resignation: OnceLock::new(),
+        }
+    }
+}
+
+impl Drop for Tenure {
+    fn drop(&mut self) {
+        self.term.end();
+    }
+}
