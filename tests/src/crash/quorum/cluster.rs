@@ -5,9 +5,8 @@ use super::node::{Memory, Node, Task};
 use super::setup::{self, Setup};
 use super::world::{Clock, World};
 use super::writes::Writes;
-use super::{election, replication, snapshots, subscriber};
+use super::{leader, running, snapshots, subscriber};
 use crate::support::wrapped::{with_layer, wrap_lanes};
-use kraftlog::node::StartOptions;
 use kraftlog::quorum::Member;
 use kraftlog::{EngineError, NodeId, Offset};
 use kraftlog_io::Rt;
@@ -133,15 +132,12 @@ async fn open(
     let lanes_have_run = Arc::new(AtomicBool::new(true));
     let rt = wrapped_rt(delays.clone(), Arc::clone(&writes), Arc::clone(&lanes_have_run));
 
-    let config = world.setup.node_config(id);
-    let directories =
-        kraftlog::node::Node::start_with_rt(config, StartOptions::default(), rt, backend).await?;
-    let member = Member::open(&directories, setup::log_config(&mut rng)).await?;
+    let builder = Member::builder(world.setup.node_config(id)).runtime(rt, backend);
+    let member = builder.log_options(|options| *options = setup::log_config(&mut rng)).start().await?;
 
     Ok(Node {
         id,
         member,
-        _directories: directories,
         world: Rc::clone(world),
         machine,
         writes,
@@ -177,8 +173,8 @@ fn begin(node: &Rc<Node>) {
     check_mark(node);
     node.world.nodes.borrow_mut().insert(node.id, Rc::clone(node));
 
-    node.spawn(Task::Timer, election::run_timer);
-    node.spawn(Task::Fetch, replication::fetch_always);
+    node.spawn(Task::Loop, running::run_always);
+    node.spawn(Task::Lead, leader::lead_always);
     node.spawn(Task::Subscribe, subscriber::subscribe_always);
     node.spawn(Task::Timer, snapshots::write);
     node.spawn(Task::Timer, snapshots::clean);

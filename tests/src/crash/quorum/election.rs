@@ -1,6 +1,5 @@
-//! The election timer, the campaign, and the answers to candidates and to leaders that begin or end.
+//! Campaigns beside those of the loop, and the answers to candidates and to leaders that begin or end.
 
-use super::leader;
 use super::network::{AnswerTo, Request};
 use super::node::{Node, Task};
 use kraftlog::quorum::{BeginEpochRequest, EndEpochRequest, QuorumError, VoteRequest};
@@ -8,34 +7,9 @@ use std::future::poll_fn;
 use std::pin::pin;
 use std::rc::Rc;
 
-/// A node campaigns if it has heard of no leader for once to twice this time.
-pub(super) const TIMEOUT_MS: u64 = 60;
-
-pub(super) fn reset_timer(node: &Node) {
-    node.memory.campaign_ms.set(node.now_ms() + node.rng().u64(TIMEOUT_MS..2 * TIMEOUT_MS));
-}
-
-pub(super) async fn run_timer(node: &Rc<Node>) {
-    reset_timer(node);
-    while node.runs() {
-        node.pause(20).await;
-        if node.now_ms() < node.memory.campaign_ms.get() {
-            continue;
-        }
-
-        reset_timer(node);
-        if !node.leads() {
-            node.spawn(Task::Vote, campaign);
-        }
-    }
-}
-
 /// Any node may try this at any time. The engine refuses those that must not.
 pub(super) async fn campaign(node: &Rc<Node>) -> Option<()> {
-    let mut campaign = pin!(node.member.campaign(|request| {
-        node.check(|ledger| ledger.asks_for_vote(&request));
-        ask_for_vote(node, request)
-    }));
+    let mut campaign = pin!(node.member.campaign(|request| ask_for_vote(node, request)));
 
     // The only voter of a quorum sends nothing, so the ledger has to see each step.
     let watched = poll_fn(|context| {
@@ -44,24 +18,34 @@ pub(super) async fn campaign(node: &Rc<Node>) -> Option<()> {
     });
     let result = node.may_drop(watched).await?;
 
-    use QuorumError::{Campaigning, IsLeader, NeedsAllVoters, NewVoter, NotAVoter};
-    let refusal = result.as_ref().err().and_then(|error| error.downcast_ref());
-    if matches!(
-        refusal,
-        Some(Campaigning | IsLeader { .. } | NeedsAllVoters { .. } | NewVoter { .. } | NotAVoter { .. })
-    ) {
+    if result.as_ref().err().and_then(|error| error.downcast_ref()).is_some_and(is_usual) {
         node.event("campaign refused", "");
         return None;
     }
 
     match node.must_work("a campaign", result)? {
-        Some(leadership) => node.spawn(Task::Lead, async |node| leader::lead(node, leadership).await),
+        // The loop takes this leadership, unless it is dropped first.
+        Some(leadership) => node.spawn(Task::Lead, async |node| {
+            node.pause(20).await;
+            drop(leadership);
+        }),
         None => node.event("campaign lost", ""),
     }
     Some(())
 }
 
-async fn ask_for_vote(node: &Node, request: VoteRequest) -> Result<AnswerTo<VoteRequest>, ()> {
+/// True for the refusals of a campaign that need no fault.
+pub(super) fn is_usual(refusal: &QuorumError) -> bool {
+    use QuorumError::{Campaigning, IsLeader, NeedsAllVoters, NewVoter, NotAVoter};
+    matches!(
+        refusal,
+        Campaigning | IsLeader { .. } | NeedsAllVoters { .. } | NewVoter { .. } | NotAVoter { .. }
+    )
+}
+
+pub(super) async fn ask_for_vote(node: &Node, request: VoteRequest) -> Result<AnswerTo<VoteRequest>, ()> {
+    node.check(|ledger| ledger.asks_for_vote(&request));
+    node.memory.campaign_ms.set(node.now_ms());
     if node.world.only_pre_votes_of.get().is_some_and(|only| only != node.id || !request.is_pre_vote) {
         return Err(());
     }
@@ -86,7 +70,6 @@ impl Request for VoteRequest {
         if answer.result == Ok(true) && !is_pre_vote {
             node.event("vote", format_args!("for {} in epoch {epoch} with {position:?}", candidate.id));
             node.check(|ledger| ledger.grants(node.id, &answer.request));
-            reset_timer(node);
         }
         Some(answer)
     }
@@ -98,12 +81,7 @@ impl Request for BeginEpochRequest {
 
     async fn answer(self, node: &Rc<Node>) -> Option<AnswerTo<Self>> {
         node.check(|ledger| ledger.names(self.leader));
-        let answer = node.must_work("the begin of an epoch", node.member.answer_begin_epoch(self).await)?;
-
-        if answer.result.is_ok() {
-            reset_timer(node);
-        }
-        Some(answer)
+        node.must_work("the begin of an epoch", node.member.answer_begin_epoch(self).await)
     }
 }
 
@@ -113,12 +91,6 @@ impl Request for EndEpochRequest {
 
     async fn answer(self, node: &Rc<Node>) -> Option<AnswerTo<Self>> {
         node.check(|ledger| ledger.names(self.leader));
-        let place = self.place_of(node.id).expect("only the successors get the request");
-        let answer = node.must_work("the end of an epoch", node.member.answer_end_epoch(self).await)?;
-
-        if answer.result.is_ok() {
-            node.memory.campaign_ms.set(node.now_ms() + 15 * place as u64);
-        }
-        Some(answer)
+        node.must_work("the end of an epoch", node.member.answer_end_epoch(self).await)
     }
 }

@@ -1,107 +1,72 @@
-//! What a node does with a leadership: its timers, the appends of its clients, and changes of the voters.
+//! What a node does with a leadership: the appends and reads of its clients, and changes of the voters.
 
 use super::node::{Node, Task};
-use super::records::{self, Value, Voters};
+use super::records::{self, Value};
 use super::setup::{self, BATCH_RECORDS_MAX};
 use super::world::Acknowledged;
-use futures_util::future::{join, select};
 use kraftlog::ErrorKind::{LeadershipEnded, Refused, Retry};
-use kraftlog::quorum::{BeginEpochRequest, Commit, EndEpochRequest, Leadership, QuorumError};
-use kraftlog::{Epoch, Leader, Offset};
-use std::future::pending;
-use std::pin::pin;
+use kraftlog::quorum::{Commit, Leadership};
+use kraftlog::{Epoch, Leader, Offset, ReplicaKey};
 use std::rc::Rc;
 use std::time::Duration;
 
-/// Longer than an election takes, so that an old leader and a new one can work at the same time.
-const CHECK_QUORUM_MS: u64 = 150;
 const VOTER_CHANGE_TIMEOUT: Duration = Duration::from_millis(30);
 
-/// The leadership ends with this task, or with a change of the voters that still has a clone.
-pub(super) async fn lead(node: &Rc<Node>, leadership: Leadership) {
-    // A hand-over refuses the clients, and must go on after that.
-    let clients = pin!(join(serve_clients(node, &leadership), pending::<()>()));
-    let timers = pin!(run_timers(node, &leadership));
-    let work = select(timers, clients);
-
-    // A program that does not wait for the end must be refused in its next call.
-    if node.chance(2) {
-        work.await;
-    } else {
-        select(pin!(leadership.ended()), work).await;
-    }
-    node.world.trace(node.id, format_args!("leaves epoch {}", leadership.epoch()));
-}
-
-async fn run_timers(node: &Rc<Node>, leadership: &Leadership) {
-    let mut checked_ms = node.now_ms();
+pub(super) async fn lead_always(node: &Rc<Node>) -> Option<()> {
     loop {
-        for request in leadership.announcements() {
-            node.spawn(Task::Lead, async |node| announce(node, request).await);
-        }
-        node.pause(50).await;
+        let leadership =
+            node.must_work("the wait for a leadership", node.member.wait_for_leadership().await)?;
+        node.check(|ledger| ledger.activated(node.id, leadership.epoch()));
 
-        if node.now_ms() >= checked_ms + CHECK_QUORUM_MS {
-            checked_ms = node.now_ms();
-            if !check_quorum(node, leadership) {
-                return;
-            }
-        }
-        if node.suffers("leadership dropped", 60) {
-            return;
-        }
-        if node.suffers("resignation", 60) {
-            tell_successors(node, &leadership.resign());
-        }
-        if node.suffers("hand-over", 60) {
-            tell_successors(node, &leadership.hand_over(node.pause(20)).await);
-        }
+        let clone = leadership.clone();
+        node.spawn(Task::Lead, async move |node| serve_clients(node, &clone).await);
+        leadership.ended().await;
+        node.world.trace(node.id, format_args!("leaves epoch {}", leadership.epoch()));
     }
 }
 
-fn check_quorum(node: &Node, leadership: &Leadership) -> bool {
-    let checked = leadership.check_quorum();
-    match checked.as_ref().err().and_then(|error| error.downcast_ref()) {
-        Some(QuorumError::NoMajority { .. }) => node.event("quorum check failed", ""),
-        Some(QuorumError::LeaderCannotStore { .. }) => node.event("leader cannot store", ""),
-        Some(QuorumError::MajorityCannotStore { .. }) => node.event("majority cannot store", ""),
-        _ => {}
-    }
-    node.allow(&[LeadershipEnded], "check_quorum", checked).is_some()
-}
-
-async fn announce(node: &Node, request: BeginEpochRequest) -> Option<()> {
-    let answer = node.ask(request.voter.id, request).await;
-    let answer = node.stray::<BeginEpochRequest>().or(answer)?;
-
-    node.must_work("learn", node.may_drop(node.member.learn(&answer)).await?)
-}
-
-fn tell_successors(node: &Rc<Node>, request: &EndEpochRequest) {
-    for successor in &request.successors {
-        let (to, request) = (successor.id, request.clone());
-        node.spawn(Task::Lead, async move |node| node.ask(to, request).await);
-    }
-}
-
+/// It does not wait for the end of the leadership, so its next call must be refused.
 async fn serve_clients(node: &Rc<Node>, leadership: &Leadership) -> Option<()> {
-    let activated = loop {
-        if let Some(result) = node.may_drop(leadership.activate()).await {
-            break result;
-        }
-    };
-    node.allow(&[LeadershipEnded], "the activation", activated)?;
-    node.check(|ledger| ledger.activated(node.id, leadership.epoch()));
+    // A leader whose records are all committed has the fewest signs of a successor.
+    let only_reads = node.chance(5);
 
     loop {
         node.pause(24).await;
-        if node.chance(4) && node.world.setup.is_dynamic {
-            let leadership = leadership.clone();
-            node.spawn(Task::Lead, async move |node| change_voters(node, &leadership).await);
-        } else if node.world.has_clients.get() {
+        let clone = leadership.clone();
+        if node.chance(4) {
+            node.spawn(Task::Lead, async move |node| read(node, &clone).await);
+        }
+
+        let clone = leadership.clone();
+        let is_quiet = !node.world.has_clients.get() || (only_reads && !node.world.clock.is_calm());
+        if is_quiet {
+            node.allow(&[LeadershipEnded], "the wait for room", leadership.room().await)?;
+        } else if node.chance(4) && node.world.setup.changes_voters {
+            node.spawn(Task::Lead, async move |node| change_voters(node, &clone).await);
+        } else {
             append(node, leadership)?;
         }
+
+        if node.suffers("resignation", 120) {
+            let _ = leadership.resign();
+        }
+        if node.suffers("hand-over", 120) {
+            let _ = leadership.hand_over(node.pause(20)).await;
+        }
     }
+}
+
+async fn read(node: &Node, leadership: &Leadership) -> Option<()> {
+    node.show();
+    let committed = node.world.ledger.borrow().committed_end();
+    if leadership.image().is_ok_and(|image| Offset(image.provenance().end_offset) < committed) {
+        node.event("read on a deposed leader", "");
+    }
+
+    let image = node.allow(&[LeadershipEnded], "a read", node.may_drop(leadership.read()).await?)?;
+    node.check(|ledger| ledger.answers_read(committed, &image));
+    node.event("read answered", committed);
+    Some(())
 }
 
 fn append(node: &Rc<Node>, leadership: &Leadership) -> Option<()> {
@@ -124,20 +89,31 @@ fn append(node: &Rc<Node>, leadership: &Leadership) -> Option<()> {
     Some(())
 }
 
-/// Adds an observer that has fetched, or removes any node. The engine refuses a change that is not safe now.
+/// Upgrades a static quorum. In a dynamic one, it adds an observer that has fetched, or moves or removes any
+/// node. The engine refuses a change that is not safe now.
 async fn change_voters(node: &Rc<Node>, leadership: &Leadership) -> Option<()> {
     let mut rng = node.rng();
-    let (event, queued) = if rng.u8(..3) == 0 {
-        let removing = leadership.remove_voter(node.world.setup.any_other(node.id, &mut rng));
-        ("voter removed", node.timeout(VOTER_CHANGE_TIMEOUT, removing).await?)
-    } else {
-        let voters = Voters::of(&node.member.voters());
-        let mut observers = leadership.replicas();
-        observers.retain(|replica| !voters.contains(replica.key.id));
+    let endpoints = vec![setup::endpoint(rng.u16(1..))];
 
-        let key = rng.choice(observers)?.key;
-        let adding = leadership.add_voter(key, vec![setup::endpoint(rng.u16(1..))]);
-        ("voter added", node.timeout(VOTER_CHANGE_TIMEOUT, adding).await?)
+    let (event, queued) = match rng.u8(..7) {
+        _ if node.member.kraft_version() == 0 => {
+            ("quorum upgraded", node.timeout(VOTER_CHANGE_TIMEOUT, leadership.upgrade_kraft_version()).await?)
+        }
+        0 => {
+            let key = ReplicaKey::from(&rng.choice(node.member.voters())?);
+            ("address updated", leadership.update_voter(key, endpoints))
+        }
+        1..3 => {
+            let removing = leadership.remove_voter(node.world.setup.any_other(node.id, &mut rng));
+            ("voter removed", node.timeout(VOTER_CHANGE_TIMEOUT, removing).await?)
+        }
+        _ => {
+            let mut observers = leadership.replicas();
+            observers.retain(|replica| !replica.is_voter);
+
+            let adding = leadership.add_voter(rng.choice(observers)?.key, endpoints);
+            ("voter added", node.timeout(VOTER_CHANGE_TIMEOUT, adding).await?)
+        }
     };
     let commit = node.allow(&[LeadershipEnded, Refused, Retry], "a change of the voters", queued)?;
     node.show();

@@ -1,21 +1,22 @@
 //! Random histories of three or five nodes, each on a machine of its own, in a static or a dynamic quorum.
 //!
-//! A node has only timers and a network. Each rule of safety is that of `kraftlog::quorum`. Each call runs in a task that can be delayed at
+//! A node has only a network, and runs the loop of `kraftlog::quorum`. Beside that, it sometimes campaigns or
+//! applies an answer itself. Each call runs in a task that can be delayed at
 //! every await, by up to half a second, and the node has no lock around its calls.
 //!
 //! - `parts`: the course of a history. `progress`: the part in which only a majority is healed.
 //! - `setup`, `cluster`, `faults`, and `disk_fault`: the machines, and what happens to them.
-//! - `world`, `node`, and `network`: tasks and messages. `election`, `leader`, `replication`, `subscriber`, and `snapshots` have the tasks.
+//! - `world`, `node`, and `network`: tasks and messages. `running`, `election`, `leader`, `replication`, `subscriber`, and `snapshots` have the tasks.
 //! - `ledger`: the judge, with the list of the invariants. `view`, `writes`, and `records` bring its observations.
 //! - `delay`, `watchdog`: late tasks, and a thread that is blocked.
 //!
 //! For three simulated seconds, nodes close, die, lose power, have a full disk, and begin elections. The network splits, and it loses,
-//! delays, and repeats requests and answers. Futures are dropped, and snapshots are damaged. Leaders change the voters, resign, and leave
+//! delays, and repeats requests and answers. Futures are dropped, and snapshots are damaged. Leaders read, upgrade a static quorum, change voters and addresses, resign, and leave
 //! transactions open.
 //!
 //! In these histories, a thread that blocks for 30 real seconds counts as a deadlock. They have limits. Tasks switch only at awaits; the
 //! loom models of the engine cover threads. A disk call fails only for lack of space, and never during a start. No node loses its disk or is
-//! a broker, and no static quorum becomes dynamic. A node that has lost its last snapshot does not start again.
+//! a broker. A node that has lost its last snapshot does not start again.
 
 mod cluster;
 mod delay;
@@ -30,6 +31,7 @@ mod parts;
 mod progress;
 mod records;
 mod replication;
+mod running;
 mod setup;
 mod snapshots;
 mod subscriber;

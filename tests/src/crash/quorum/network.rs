@@ -11,7 +11,8 @@ use std::rc::{Rc, Weak};
 use std::task::Poll;
 use std::time::Duration;
 
-const REQUEST_TIMEOUT: Duration = Duration::from_millis(30);
+/// The network reports a loss before or after the timeout of the loop.
+const REQUEST_TIMEOUTS: [Duration; 2] = [Duration::from_millis(30), Duration::from_millis(50)];
 
 /// Each fault meets one of this many messages.
 const FAULT_ONE_IN: u64 = 60;
@@ -51,7 +52,7 @@ impl Node {
             inbox.waker.register(context.waker());
             inbox.answer.take().map_or(Poll::Pending, Poll::Ready)
         });
-        self.timeout(REQUEST_TIMEOUT, answer).await
+        self.timeout(REQUEST_TIMEOUTS[self.rng().usize(..2)], answer).await
     }
 
     /// Sometimes gives the answer to an earlier request.

@@ -8,12 +8,13 @@ use super::world::World;
 use super::writes::Writes;
 use crate::crash::check::chain;
 use futures_util::future::{Either, select};
-use kraftlog::quorum::Member;
+use kraftlog::quorum::{Member, QuorumError};
 use kraftlog::{Election, Ends, EngineError, ErrorKind, Leader, NodeId, Offset};
 use kraftlog_io::sim::Machine;
 use std::cell::{Cell, RefCell};
 use std::error::Error;
 use std::fmt::Display;
+use std::mem::Discriminant;
 use std::path::PathBuf;
 use std::pin::pin;
 use std::rc::{Rc, Weak};
@@ -31,7 +32,7 @@ pub(super) enum Task {
     Lead,
     ChangeVoters,
     Follow,
-    Fetch,
+    Loop,
     Answer,
     Transfer,
     Subscribe,
@@ -53,7 +54,7 @@ pub(super) enum Phase {
 /// What a node forgets when it stops.
 #[derive(Default)]
 pub(super) struct Memory {
-    /// When it will campaign, unless it hears of a leader.
+    /// When it has last asked for a vote.
     pub(super) campaign_ms: Cell<u64>,
     /// When a leader has last served its fetch.
     pub(super) served_ms: Cell<u64>,
@@ -61,6 +62,10 @@ pub(super) struct Memory {
     pub(super) ahead_of: Cell<Option<Leader>>,
     /// The end of what its subscription has delivered.
     pub(super) delivered: Cell<Offset>,
+    /// The kind of its last obstacle.
+    pub(super) obstacle: Cell<Option<Discriminant<QuorumError>>>,
+    /// With these errors, its loop may fail, because it has got a part of a damaged snapshot.
+    pub(super) transfer_excuses: Cell<&'static [ErrorKind]>,
     pub(super) had_full_disk: Cell<bool>,
     /// It has a fault with which any call may fail.
     pub(super) is_excused: Cell<bool>,
@@ -75,7 +80,6 @@ pub(super) struct Memory {
 pub(super) struct Node {
     pub(super) id: NodeId,
     pub(super) member: Member,
-    pub(super) _directories: kraftlog::node::Node,
     pub(super) world: Rc<World>,
     pub(super) machine: Weak<Machine>,
     pub(super) writes: Arc<Writes>,
@@ -91,7 +95,7 @@ impl Task {
     /// One that calls the engine.
     pub(super) fn any(rng: &mut fastrand::Rng) -> Task {
         use Task::*;
-        let all = [Vote, Lead, Follow, Fetch, Answer, Transfer, Subscribe, Snapshot, Clean, Close];
+        let all = [Vote, Lead, Follow, Loop, Answer, Transfer, Subscribe, Snapshot, Clean, Close];
         all[rng.usize(..all.len())]
     }
 }

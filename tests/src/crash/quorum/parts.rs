@@ -7,9 +7,9 @@
 //! 5. All nodes close, and each call returns.
 
 use super::cluster::Cluster;
-use super::election::{self, TIMEOUT_MS};
+use super::election;
 use super::node::{Node, Task};
-use super::records::Value;
+use super::setup::TIMEOUT_MS;
 use super::view::View;
 use super::world::FAULTS_MS;
 use crate::crash::report::Tally;
@@ -136,11 +136,7 @@ impl Cluster {
         )?;
 
         for node in self.nodes() {
-            let image = node.member.loader().image();
-            let topics: Vec<Value> =
-                image.topics().iter_by_name().map(|topic| Value::topic(topic.name())).collect();
-
-            node.check(|ledger| ledger.ends_with(&topics));
+            node.check(|ledger| ledger.ends_with(&node.member.loader().image()));
             node.check(|ledger| ledger.rests(node.id));
         }
         self.tick()
@@ -185,6 +181,7 @@ fn is_with_newest_leader(node: &Node) -> bool {
     node.member.election().known_leader() == newest
         && (node.leads() || is_served)
         && !node.has_task(Task::Vote)
+        && node.now_ms() > node.memory.campaign_ms.get() + TIMEOUT_MS
 }
 
 fn describe(node: &Node) -> String {

@@ -12,8 +12,8 @@
 
 use super::cluster::Cluster;
 use super::disk_fault::DiskFault;
-use super::election::TIMEOUT_MS;
 use super::node::{Node, QUORUM_STATE, Task};
+use super::setup::TIMEOUT_MS;
 use super::snapshots;
 use kraftlog::{NodeId, Offset};
 use kraftlog_io::sim::SimDisk;

@@ -1,91 +1,74 @@
-//! The tasks that fetch records and snapshots, and that answer fetches.
+//! Fetches of records and snapshots, and their answers.
 
-use super::election;
 use super::network::{AnswerTo, Request};
 use super::node::{Node, Task};
 use futures_util::future::poll_immediate;
-use kraftlog::quorum::{FetchReply, FetchRequest, Follower, QuorumError, Wanted};
+use kraftlog::quorum::{FetchReply, FetchRequest, QuorumError, Wanted};
 use kraftlog::{EpochEnd, ErrorKind, NodeId};
 use std::pin::pin;
 use std::rc::Rc;
 
-/// Fetches whenever the node does not lead: also during its campaigns, and after it was removed from the voters.
-pub(super) async fn fetch_always(node: &Rc<Node>) {
-    let mut follower = node.member.follower();
-    let mut is_served = false;
-
-    while node.runs() {
-        if !is_served || node.rng().bool() {
-            node.pause(12).await;
-        }
-        is_served = fetch(node, &mut follower).await == Some(true);
-
-        if let Some(answer) = node.stray::<FetchRequest>() {
-            if node.chance(3) {
-                node.spawn(Task::Fetch, async |node| follow_beside(node, answer).await);
-            } else {
-                apply(node, &mut follower, answer).await;
-            }
-        }
-        if node.suffers("follower dropped", 200) {
-            follower = node.member.follower();
-        }
-    }
-}
-
-/// A second follower, whose calls run at the same time as those of the first one.
-async fn follow_beside(node: &Node, answer: AnswerTo<FetchRequest>) {
-    apply(node, &mut node.member.follower(), answer).await;
-}
-
-async fn fetch(node: &Node, follower: &mut Follower) -> Option<bool> {
-    if node.leads() {
-        return None;
-    }
-    let mut request = node.must_work("the request of a follower", follower.request())?;
+/// Carries a fetch of the loop. Sometimes, the loop or a second follower gets the answer to an earlier one.
+pub(super) async fn fetch(
+    node: &Rc<Node>,
+    to: NodeId,
+    mut request: FetchRequest,
+) -> Option<AnswerTo<FetchRequest>> {
     node.check(|ledger| ledger.fetches(&request));
+    if let Some(answer) = node.stray::<FetchRequest>() {
+        prepare_for(node, &answer);
+        if !node.chance(3) {
+            return Some(answer);
+        }
+        node.spawn(Task::Follow, async |node| follow_beside(node, answer).await);
+    }
 
     // Small answers end inside of transactions and snapshots.
     let mut rng = node.rng();
     let bytes_max = if matches!(request.wanted, Wanted::Snapshot { .. }) { 6000 } else { 200 << rng.u8(..5) };
     request.bytes_max = rng.usize(1..bytes_max);
-
-    let is_silent = node.now_ms() > node.memory.served_ms.get() + election::TIMEOUT_MS;
-    let leader = request.leader.filter(|_| !is_silent || rng.bool());
-    let to = leader.unwrap_or_else(|| node.world.setup.any_other(node.id, &mut rng));
+    if node.chance(2) {
+        node.pause(12).await;
+    }
 
     let answer = node.ask(to, request).await?;
     node.check(|ledger| ledger.is_told(&answer));
-    apply(node, follower, answer).await
+    prepare_for(node, &answer);
+    if node.chance(12) {
+        let answer = answer.clone();
+        node.spawn(Task::Follow, async |node| follow_beside(node, answer).await);
+    }
+    Some(answer)
 }
 
-async fn apply(node: &Node, follower: &mut Follower, answer: AnswerTo<FetchRequest>) -> Option<bool> {
-    if answer.result.is_ok() {
-        node.world.ledger.borrow_mut().hears_leader(node.id, answer.epoch);
-    }
+/// A follower is about to get this answer.
+fn prepare_for(node: &Rc<Node>, answer: &AnswerTo<FetchRequest>) {
+    let Ok(reply) = &answer.result else { return };
+    node.world.ledger.borrow_mut().hears_leader(node.id, answer.epoch);
+    node.memory.served_ms.set(node.now_ms());
 
-    let (leader, wanted) = (answer.leader, answer.request.wanted);
-    let is_transfer = matches!(answer.result, Ok(FetchReply::Snapshot(_)));
-    let applying = node.may_drop(follower.apply(answer));
-    let is_served = if is_transfer {
-        let applied = node.run_as(Task::Transfer, applying).await?;
-        node.allow(excuses(node, leader?, wanted), "a transfer", applied)?
-    } else {
-        let applied = applying.await?;
-        if let Some(QuorumError::AheadOfLeader { leader, .. }) =
-            applied.as_ref().err().and_then(|error| error.downcast_ref())
-        {
-            node.memory.ahead_of.set(Some(*leader));
-            return Some(false);
+    if let FetchReply::Snapshot(_) = reply {
+        if let excuses @ [_, ..] = excuses(node, answer.from, answer.request.wanted) {
+            node.memory.transfer_excuses.set(excuses);
         }
-        node.must_work("a follower", applied)?
-    };
-
-    if is_served {
-        node.memory.served_ms.set(node.now_ms());
-        election::reset_timer(node);
+        // The node may be one that stops during such a task.
+        node.spawn(Task::Transfer, async |node| node.pause(4).await);
     }
-    Some(is_served)
+}
+
+/// A second follower, whose calls run at the same time as those of the loop.
+async fn follow_beside(node: &Node, answer: AnswerTo<FetchRequest>) -> Option<()> {
+    let mut follower = node.member.follower();
+    if let Some(applied) = node.may_drop(follower.apply(answer)).await {
+        let refusal = applied.as_ref().err().and_then(|error| error.downcast_ref());
+        if !matches!(refusal, Some(QuorumError::AheadOfLeader { .. })) {
+            node.must_work("a follower", applied)?;
+        }
+    }
+
+    let request = node.may_fail(follower.request())?;
+    node.check(|ledger| ledger.fetches(&request));
+    Some(())
 }
 
 impl Request for FetchRequest {

@@ -4,15 +4,19 @@ use super::records::Voters;
 use crate::crash::identity::{self, CLUSTER_ID};
 use crate::crash::{NODE_DIR, configs};
 use kraftlog::format::{FormatRequest, InitialController, QuorumArgument};
-use kraftlog::node::NodeConfig;
+use kraftlog::node::{NodeConfig, Timers};
 use kraftlog::{Endpoint, LogConfig, NodeId};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::sim::{Machine, SimDisk};
 use std::num::NonZeroUsize;
+use std::time::Duration;
 
 /// Addresses are only stored. The simulated network goes by the ids of the nodes.
 const HOST: &str = "node";
 const FIRST_PORT: u16 = 9093;
+
+/// The election timeout.
+pub(super) const TIMEOUT_MS: u64 = 60;
 
 /// An append with more records becomes a transaction.
 pub(super) const BATCH_RECORDS_MAX: i32 = 3;
@@ -20,7 +24,10 @@ pub(super) const BATCH_RECORDS_MAX: i32 = 3;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Setup {
     pub(super) nodes: i32,
+    /// At its begin.
     pub(super) is_dynamic: bool,
+    /// For that, a static quorum is upgraded first.
+    pub(super) changes_voters: bool,
     /// The other nodes begin as observers.
     first_voters: i32,
 }
@@ -28,10 +35,10 @@ pub(super) struct Setup {
 impl Setup {
     pub(super) fn any(rng: &mut fastrand::Rng) -> Setup {
         let nodes = if rng.u8(..3) == 0 { 5 } else { 3 };
-        let is_dynamic = rng.u8(..3) > 0;
+        let is_dynamic = rng.bool();
         let first_voters = if is_dynamic && rng.bool() { rng.i32(1..nodes) } else { nodes };
 
-        Setup { nodes, is_dynamic, first_voters }
+        Setup { nodes, is_dynamic, changes_voters: is_dynamic || rng.bool(), first_voters }
     }
 
     /// The name under which such histories are counted.
@@ -57,7 +64,7 @@ impl Setup {
     }
 
     pub(super) fn node_config(self, id: NodeId) -> NodeConfig {
-        let builder = NodeConfig::builder(id, NODE_DIR);
+        let builder = NodeConfig::builder(id, NODE_DIR).timers(shorten);
         let builder = if self.is_dynamic {
             builder.listener(HOST, FIRST_PORT).bootstrap_server(HOST, FIRST_PORT)
         } else {
@@ -92,6 +99,14 @@ impl Setup {
         let controllers: Vec<_> = self.first_voters().ids().map(controller).collect();
         QuorumArgument::initial_controllers(&controllers)
     }
+}
+
+fn shorten(timers: &mut Timers) {
+    timers.fetch_timeout = Duration::from_millis(100);
+    timers.election_timeout = Duration::from_millis(TIMEOUT_MS);
+    timers.election_backoff_max = Duration::from_millis(30);
+    timers.request_timeout = Duration::from_millis(40);
+    timers.retry_backoff = Duration::from_millis(6);
 }
 
 pub(super) fn endpoint(port: u16) -> Endpoint {

@@ -2,6 +2,7 @@
 
 use super::{Checked, Ledger, index};
 use crate::crash::quorum::records::{Value, topics};
+use kraftlog::image::Image;
 use kraftlog::{Epoch, EpochEnd, Offset, SnapshotId};
 
 #[derive(Default)]
@@ -49,6 +50,18 @@ impl Ledger {
         Ok(())
     }
 
+    /// A leader answers a read. The records below `committed` were committed when it began, and so each one
+    /// that was acknowledged.
+    pub(crate) fn answers_read(&self, committed: Offset, image: &Image) -> Checked {
+        let end = Offset(image.provenance().end_offset);
+        require!(end >= committed, "a read ends at {end}, but {committed} was committed before it began");
+        require!(
+            topics_in(image) == topics(&self.effects.values[..self.effects.count_below(end)]),
+            "a read has other topics than those that are committed below {end}"
+        );
+        Ok(())
+    }
+
     /// A subscription has given more records. Those of a snapshot are compared at its end.
     pub(crate) fn delivers(&self, delivery: &Delivery) -> Checked {
         let Delivery { from, snapshot, values } = delivery;
@@ -85,10 +98,10 @@ impl Ledger {
         Ok(())
     }
 
-    /// The image of a node has these topics at the end of the history. The effects include each acknowledged append.
-    pub(crate) fn ends_with(&self, found: &[Value]) -> Checked {
+    /// A node has this image at the end of the history. The effects include each acknowledged append.
+    pub(crate) fn ends_with(&self, image: &Image) -> Checked {
         require!(
-            topics(found) == topics(&self.effects.values),
+            topics_in(image) == topics(&self.effects.values),
             "its last image has other topics than the committed ones"
         );
         Ok(())
@@ -120,4 +133,8 @@ impl Ledger {
         effects.is_open_after.push(effects.open.is_some());
         Ok(())
     }
+}
+
+fn topics_in(image: &Image) -> Vec<u64> {
+    topics(&Vec::from_iter(image.topics().iter_by_name().map(|topic| Value::topic(topic.name()))))
 }

@@ -19,6 +19,8 @@ pub(super) struct Record {
     pub(super) value: Value,
     /// Those of a log that ends with this record.
     voters: Voters,
+    /// The log that ends with this record has kraft.version 1.
+    is_dynamic: bool,
 }
 
 impl Ledger {
@@ -58,8 +60,13 @@ impl Ledger {
         log.last().map_or_else(|| self.setup.first_voters(), |record| record.voters.clone())
     }
 
+    pub(super) fn is_dynamic(&self, log: &[Record]) -> bool {
+        self.setup.is_dynamic || log.last().is_some_and(|record| record.is_dynamic)
+    }
+
     fn append(&mut self, epoch: Epoch, value: &Value) -> Checked {
         let log = &self.terms[&epoch].log;
+        let is_dynamic = self.is_dynamic(log) || matches!(value, Value::Voters(_));
         let mut voters = self.voters_of(log);
         if let Value::Voters(new) = value
             && *new != voters
@@ -69,14 +76,14 @@ impl Ledger {
         }
 
         let term = self.terms.get_mut(&epoch).expect("the epoch has a leader");
-        term.log.push(Record { epoch, value: value.clone(), voters });
+        term.log.push(Record { epoch, value: value.clone(), voters, is_dynamic });
         Ok(())
     }
 
     fn check_change(&self, epoch: Epoch, log: &[Record], new: &Voters) -> Checked {
         let old = self.voters_of(log);
         let changed = self.setup.ids().filter(|id| old.contains(*id) != new.contains(*id)).count();
-        // A new leader corrects its own port.
+        // Only a port has changed.
         if changed == 0 {
             return Ok(());
         }

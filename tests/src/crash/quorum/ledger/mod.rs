@@ -14,7 +14,7 @@
 //!   snapshot or a full disk, the log may start earlier.
 //! - `messages`: A fetch reports only what is durable. Its answer continues the follower's log. No message would stop a Kafka node.
 //! - `effects`: An acknowledged append is committed, and in each image at the end. A subscription gives exactly the committed records, with
-//!   whole transactions and without aborted ones.
+//!   whole transactions and without aborted ones. A read has all that was committed before it began.
 
 macro_rules! require {
     ($holds:expr, $($otherwise:tt)+) => {

@@ -78,7 +78,7 @@ impl Ledger {
         let is_new_observer = log.is_empty() && !voters.contains(node);
         let voters = if is_new_observer { Voters::default() } else { voters };
 
-        let expected = (voters, i16::from(self.setup.is_dynamic));
+        let expected = (voters, i16::from(self.is_dynamic(log)));
         let found = (view.voters.clone(), view.kraft_version);
         require!(
             found == expected,
