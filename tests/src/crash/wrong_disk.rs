@@ -7,11 +7,11 @@
 //! disk unchanged.
 
 use super::mistakes::{Covers, Mistake, Wrong};
-use crate::support::wrapped::{Appended, Layer, Step, Written, with_layer, wrap_lanes};
+use crate::support::wrapped::{Appended, Layer, Step, Written, append_in_steps, with_layer, wrap_lanes};
 use bytes::{Bytes, BytesMut};
 use kraftlog_io::disk::parent;
 use kraftlog_io::error::Result;
-use kraftlog_io::{Allocate, AppendSyncError, Disk, File, Op, OpenHow, Rt};
+use kraftlog_io::{Allocate, Disk, File, Op, OpenHow, Rt};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -99,12 +99,7 @@ impl Layer for WrongDisk {
         bufs: &[Bytes],
         written: Written<'_>,
     ) -> Appended {
-        let write = Step::Write(Arc::clone(file), position, bufs.to_vec());
-        self.take(disk, write).await.map_err(AppendSyncError::Write)?;
-        if let Some(written) = written {
-            written();
-        }
-        self.take(disk, Step::SyncAll(Arc::clone(file))).await.map_err(AppendSyncError::Sync)
+        append_in_steps(self, disk, file, position, bufs, written).await
     }
 }
 

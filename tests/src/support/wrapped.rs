@@ -3,18 +3,17 @@
 //! A test implements [`Layer`] for the calls that it records or changes. All other calls go to the inner disk.
 
 use bytes::{Bytes, BytesMut};
+use futures_util::FutureExt;
 use kraftlog_io::error::Result;
 use kraftlog_io::{
     Allocate, AppendSyncError, BoxFuture, DirId, Disk, Entry, File, HeldLock, LaneFn, LocalFuture, LockError,
     Op, OpenHow, Rt,
 };
-use std::future::poll_fn;
 use std::ops::Range;
-use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::panic::{AssertUnwindSafe, resume_unwind};
 use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::Poll;
 use std::time::Duration;
 
 /// What an append calls between its write and its sync.
@@ -29,7 +28,9 @@ pub trait Layer: Send + Sync + 'static {
         disk: &dyn Disk,
         path: &Path,
         how: OpenHow,
-    ) -> impl Future<Output = Result<Arc<dyn File>>> + Send;
+    ) -> impl Future<Output = Result<Arc<dyn File>>> + Send {
+        async move { disk.open(path, how).await }
+    }
 
     fn read_at(
         &self,
@@ -37,9 +38,13 @@ pub trait Layer: Send + Sync + 'static {
         position: u64,
         len: usize,
         buf: BytesMut,
-    ) -> impl Future<Output = Result<BytesMut>> + Send;
+    ) -> impl Future<Output = Result<BytesMut>> + Send {
+        async move { file.read_at(position, len, buf).await }
+    }
 
-    fn take(&self, disk: &dyn Disk, step: Step) -> impl Future<Output = Result<()>> + Send;
+    fn take(&self, disk: &dyn Disk, step: Step) -> impl Future<Output = Result<()>> + Send {
+        async move { step.take(disk).await }
+    }
 
     /// The inner file is not asked, because it does not know the faults of the layer.
     fn prefers_one_step(&self) -> bool {
@@ -150,14 +155,14 @@ pub fn with_layer(lane: LaneFn, layer: Arc<impl Layer>) -> LaneFn {
 
 fn until_injected_panic(lane: LaneFn) -> LaneFn {
     Box::new(move |disk| {
-        let mut lane = lane(disk);
-        Box::pin(poll_fn(move |context| {
-            match catch_unwind(AssertUnwindSafe(|| lane.as_mut().poll(context))) {
-                Ok(polled) => polled,
-                Err(panic) if panic.downcast_ref() == Some(&INJECTED_PANIC) => Poll::Ready(()),
-                Err(panic) => resume_unwind(panic),
+        let lane = AssertUnwindSafe(lane(disk));
+        Box::pin(async move {
+            if let Err(panic) = lane.catch_unwind().await
+                && panic.downcast_ref() != Some(&INJECTED_PANIC)
+            {
+                resume_unwind(panic);
             }
-        }))
+        })
     })
 }
 

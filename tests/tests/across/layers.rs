@@ -1,8 +1,8 @@
 //! The layers of each crate: a file imports only from its own layer and from those below it, and never in a circle.
 
+use crate::repository::root;
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 
 /// The folder of each crate of the product, and its layers, the lowest first. A layer is a list of modules; `lib` is above all,
 /// unless it has a place.
@@ -100,9 +100,7 @@ type Module = Vec<String>;
 
 #[test]
 fn each_crate_of_the_product_has_layers() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-
-    for entry in std::fs::read_dir(root).expect("the repository") {
+    for entry in std::fs::read_dir(root()).expect("the repository") {
         let folder = entry.expect("an entry").path();
         let manifest = std::fs::read_to_string(folder.join("Cargo.toml")).unwrap_or_default();
         if manifest.contains("[package]") && !manifest.contains("publish = false") {
@@ -285,8 +283,8 @@ fn only_the_tools_import_the_hidden_module() {
 
 /// The text of each file, except files that have only tests.
 fn sources_of(folder: &str) -> BTreeMap<Module, String> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../{folder}/src"));
-    let (mut sources, mut folders) = (BTreeMap::new(), vec![(root, Module::new())]);
+    let top = root().join(folder).join("src");
+    let (mut sources, mut folders) = (BTreeMap::new(), vec![(top, Module::new())]);
     while let Some((folder, parent)) = folders.pop() {
         for entry in std::fs::read_dir(folder).expect("a folder") {
             let path = entry.expect("an entry").path();
