@@ -3,6 +3,7 @@
 use super::nodes::*;
 use crate::support::Place;
 use futures_util::future::join;
+use kraftlog::Endpoint;
 use kraftlog::prelude::*;
 use kraftlog::quorum::QuorumError;
 
@@ -44,6 +45,17 @@ on_every_backend! {
             drop(place.run(lead(&one, &[])));
             assert_eq!(stored(&one, 0), expected);
         }
+    }
+
+    fn a_listener_for_all_addresses_does_not_replace_a_local_one(place: &Place) {
+        let one = dynamic(place, 1, 1);
+        let leadership = place.run(lead(&one, &[]));
+        let local = Endpoint { name: "controller".into(), host: "localhost".into(), port: 1, ..Endpoint::default() };
+        place.run(leadership.update_voter(one.key(), vec![local]).unwrap().committed()).unwrap();
+
+        let one = listening_on(place, one, "CONTROLLER://[::]:1");
+        drop(place.run(lead(&one, &[])));
+        assert_eq!(stored(&one, 0), "controller://localhost:1");
     }
 
     fn a_voter_is_added_and_updated_if_it_has_the_listener_of_the_leader(place: &Place) {

@@ -1,13 +1,16 @@
 //! An only voter with the partition of a topic beside its log.
 
 use super::nodes::{CLUSTER, compact, refusal, topic};
+use futures_util::FutureExt;
 use kraftlog::codecs::metadata::{ArrayBuf, MetadataRecord, PartitionRecord, RemoveTopicRecord};
 use kraftlog::codecs::uuid::Uuid;
 use kraftlog::io::rt::block_on;
 use kraftlog::prelude::*;
 use kraftlog::quorum::QuorumError;
 use std::fs;
+use std::future::{pending, ready};
 use std::path::Path;
+use std::time::Duration;
 
 /// "The metadata log of my only controller was deleted. It began a cluster without topics, and the broker set all partitions aside."
 #[test]
@@ -26,6 +29,9 @@ fn an_only_voter_without_records_does_not_lead_beside_a_partition_in_use() -> Re
         let member = Member::start(config).await?;
         let refused = refusal(member.lead_alone().await);
         assert!(matches!(refused, QuorumError::LostLog { partition, .. } if partition.ends_with("orders-0")));
+        let sleep = |time: Duration| if time.is_zero() { ready(()).boxed() } else { pending().boxed() };
+        let running = member.run(|_, _| ready(Err("no network")), sleep, pending::<()>());
+        assert!(matches!(refusal(running.await), QuorumError::LostLog { .. }));
         assert_eq!((member.election().epoch, member.ends().end), (Epoch::ZERO, Offset::ZERO));
 
         // Neither a partition that was set aside nor a directory without a topic id proves a loss.

@@ -4,13 +4,14 @@ use crate::support::Place;
 use crate::support::answer::answer;
 use crate::support::faulty::Faults;
 use futures_util::future::{Either, join, select, select_all};
+use kraftlog::Preallocation;
 use kraftlog::codecs::metadata::TopicRecord;
 use kraftlog::codecs::uuid::Uuid;
 use kraftlog::format::{FormatPlan, InitialController, QuorumArgument};
-use kraftlog::node::{Node, StartOptions};
 use kraftlog::prelude::*;
-use kraftlog::quorum::{Answer, Cluster, Commit, FetchReply, FetchRequest, QuorumError, VoteRequest};
-use kraftlog::{LogConfig, Preallocation};
+use kraftlog::quorum::{
+    Answer, Cluster, Commit, FetchReply, FetchRequest, MemberBuilder, QuorumError, VoteRequest,
+};
 use std::fmt::Debug;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::path::PathBuf;
@@ -71,13 +72,14 @@ pub(super) fn formatted(place: &Place, request: FormatRequest) -> Member {
 }
 
 pub(super) fn start(place: &Place, config: NodeConfig) -> Member {
-    let mut options = LogConfig::default();
-    (options.batch_records_max, options.preallocation) = (BATCH_RECORDS_MAX as i32, Preallocation::None);
+    place.run(builder(place, config).start()).unwrap()
+}
 
-    let started =
-        Node::start_with_rt(config, StartOptions::default(), Arc::clone(&place.rt), place.backend.clone());
-    let node = place.run(started).unwrap();
-    place.run(Member::open(&node, options)).unwrap()
+pub(super) fn builder(place: &Place, config: NodeConfig) -> MemberBuilder {
+    Member::builder(config).runtime(Arc::clone(&place.rt), place.backend.clone()).log_options(|options| {
+        options.batch_records_max = BATCH_RECORDS_MAX as i32;
+        options.preallocation = Preallocation::None;
+    })
 }
 
 pub(super) fn restart(place: &Place, member: Member) -> Member {

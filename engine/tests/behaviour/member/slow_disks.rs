@@ -27,12 +27,8 @@ fn a_leader_whose_disk_hangs_or_is_slow_says_so_and_is_replaced() {
             assert_ne!(quorum.commit_within(15).await, slow, "seed {seed}");
         });
 
-        let errors = quorum.errors.take();
-        assert!(
-            errors
-                .iter()
-                .any(|error| matches!(error.downcast_ref(), Some(QuorumError::LeaderCannotStore { .. })))
-        );
+        let obstacles = quorum.obstacles.take();
+        assert!(obstacles.iter().any(|reason| matches!(reason, QuorumError::LeaderCannotStore { .. })));
     }
 }
 
@@ -54,7 +50,7 @@ fn an_only_voter_stays_and_shows_the_age_of_its_write() {
         committed.await;
         quorum.sleep(100).await;
     });
-    assert_eq!((age(), quorum.errors.take().len()), (Duration::ZERO, 0));
+    assert_eq!((age(), quorum.nodes[0].election().epoch.0), (Duration::ZERO, 1));
 }
 
 #[test]

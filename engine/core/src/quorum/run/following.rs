@@ -57,7 +57,8 @@ async fn campaigns(network: &Network<impl Calls>, mut patience: Duration) -> Res
         }
 
         if member.is_voter() {
-            match member.campaign(|request| ask_for_vote(network, request)).await {
+            // Each served fetch begins this function again, so its rare and large part has a box.
+            match Box::pin(member.campaign(|request| ask_for_vote(network, request))).await {
                 Ok(Some(leadership)) => return Ok(leadership),
                 Ok(None) => {}
                 Err(error) => network.tolerate_as_leader("campaign", error)?,

@@ -19,7 +19,7 @@ use fetching::Fetcher;
 use futures_util::future::{Either, select};
 use network::{Calls, Network, and_stay, first_of};
 use std::fmt::Display;
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::time::Duration;
 
 impl Member {
@@ -62,7 +62,7 @@ impl Member {
             stop.await;
             Ok(())
         };
-        follow_and_lead(&network, first_of(stopped, watch_loader(&network))).await
+        Box::pin(follow_and_lead(&network, pin!(first_of(stopped, watch_loader(&network))))).await
     }
 
     /// Answers a request of another node, in any role. What the response promises is durable.
@@ -100,9 +100,8 @@ impl Member {
 
 async fn follow_and_lead(
     network: &Network<impl Calls>,
-    stop: impl Future<Output = Result<(), EngineError>>,
+    mut stop: Pin<&mut impl Future<Output = Result<(), EngineError>>>,
 ) -> Result<(), EngineError> {
-    let mut stop = pin!(stop);
     let mut patience = following::first_patience(network);
     let mut resignation = None;
 

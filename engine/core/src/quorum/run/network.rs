@@ -9,10 +9,10 @@ use crate::quorum::messages::{Request, Response};
 use crate::sync::Mutex;
 use crate::values::error::ErrorKind;
 use crate::values::ids::NodeId;
-use futures_util::future::select;
+use futures_util::future::{FutureExt, try_join};
+use std::convert::Infallible;
 use std::fmt::Display;
 use std::future::pending;
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -64,12 +64,16 @@ impl<C: Calls> Network<C> {
         slept.await;
     }
 
-    pub(super) async fn timeout<T>(&self, limit: Duration, work: impl Future<Output = T>) -> Option<T> {
-        let timer = async {
+    pub(super) fn timeout<T>(
+        &self,
+        limit: Duration,
+        work: impl Future<Output = T>,
+    ) -> impl Future<Output = Option<T>> {
+        let timer = async move {
             self.sleep(limit).await;
             None
         };
-        first_of(async { Some(work.await) }, timer).await
+        first_of(work.map(Some), timer)
     }
 
     /// `None` after a failure, which is a warning.
@@ -122,12 +126,16 @@ impl<C: Calls> Network<C> {
 }
 
 /// The result of the future that ends first. `one` is polled first.
-pub(super) async fn first_of<T>(one: impl Future<Output = T>, other: impl Future<Output = T>) -> T {
-    select(pin!(one), pin!(other)).await.factor_first().0
+///
+/// An `async fn` would have space for each argument twice, and so double the size of the loop with each level.
+pub(super) fn first_of<T>(
+    one: impl Future<Output = T>,
+    other: impl Future<Output = T>,
+) -> impl Future<Output = T> {
+    try_join(one.map(Err::<Infallible, T>), other.map(Err::<Infallible, T>)).map(|Err(first)| first)
 }
 
 /// Does the work and never ends, so that it only runs beside the other future of [`first_of`].
-pub(super) async fn and_stay<T>(work: impl Future) -> T {
-    work.await;
-    pending().await
+pub(super) fn and_stay<T>(work: impl Future) -> impl Future<Output = T> {
+    work.then(|_| pending())
 }

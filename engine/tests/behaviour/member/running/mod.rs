@@ -1,15 +1,22 @@
-//! Voters that run the loop of `docs/embedding.md` with timeouts, on simulated disks that can be slow.
+//! Members that run their loop with Kafka's timers, on simulated disks that can be slow.
+
+mod elections;
+mod growth;
+mod reads;
+mod room;
 
 use super::nodes::{topic, voter};
 use crate::support::Place;
 use crate::support::wrapped::{Appended, Layer, Step, Written, append_in_steps, with_layer, wrap_lanes};
-use futures_util::future::{Either, join, join_all, select};
-use kraftlog::bytes::{Bytes, BytesMut};
+use futures_util::future::{Either, join_all, select};
+use kraftlog::bytes::Bytes;
 use kraftlog::io::error::Result as IoResult;
 use kraftlog::io::sim::Latency;
-use kraftlog::io::{BoxFuture, Disk, File, Op, OpenHow, Rt};
+use kraftlog::io::{BoxFuture, Disk, File, Op, Rt};
 use kraftlog::prelude::*;
+use kraftlog::quorum::{Peer, QuorumError, Request, Response};
 use std::cell::{Cell, RefCell};
+use std::future::pending;
 use std::path::Path;
 use std::pin::pin;
 use std::sync::{Arc, Mutex};
@@ -26,9 +33,8 @@ pub(super) struct Running {
     pub(super) place: Place,
     pub(super) nodes: Vec<Member>,
     disks: Vec<Arc<SlowDisk>>,
-    /// The newest one, with the index of its node.
-    pub(super) leadership: RefCell<Option<(usize, Leadership)>>,
-    pub(super) errors: RefCell<Vec<EngineError>>,
+    /// What the nodes have had as their obstacles.
+    pub(super) obstacles: RefCell<Vec<QuorumError>>,
     /// This node sends and gets nothing.
     pub(super) cut_off: Cell<Option<usize>>,
     pub(super) fetches: Cell<u64>,
@@ -50,18 +56,33 @@ impl Running {
         };
 
         let (nodes, disks) = (1..=voters).map(start).unzip();
-        let (leadership, errors, cut_off, fetches) = Default::default();
-        Running { place, nodes, disks, leadership, errors, cut_off, fetches }
+        let (obstacles, cut_off, fetches) = Default::default();
+        Running { place, nodes, disks, obstacles, cut_off, fetches }
     }
 
     /// The nodes run until the test is done.
     pub(super) fn run(&self, test: impl Future<Output = ()>) {
-        let live = async |at| loop {
-            if let Err(error) = self.follow_then_lead(at).await {
-                self.errors.borrow_mut().push(error);
-            }
-        };
+        let live = async |at| self.run_node(at, pending()).await.unwrap();
         self.place.run(select(pin!(test), join_all((0..self.nodes.len()).map(live))));
+    }
+
+    async fn run_node(&self, at: usize, stop: impl Future<Output = ()>) -> Result<(), EngineError> {
+        self.nodes[at]
+            .run(|to, request| self.send(at, to, request), |time| self.place.rt.sleep(time), stop)
+            .await
+    }
+
+    /// The newest one, with the index of its node.
+    fn leadership(&self) -> Option<(usize, Leadership)> {
+        let all = self.nodes.iter().enumerate().filter_map(|(at, node)| Some((at, node.leadership()?)));
+        all.max_by_key(|(_, leadership)| leadership.epoch())
+    }
+
+    /// Waits for a commit, and until the quorum is idle.
+    async fn settled(&self) -> (usize, Leadership) {
+        self.commit_within(10).await;
+        self.sleep(2000).await;
+        self.leadership().unwrap()
     }
 
     pub(super) fn delay(&self, at: usize, delay: Delay) {
@@ -72,8 +93,7 @@ impl Running {
     pub(super) async fn commit_within(&self, seconds: u64) -> usize {
         let committed = self.timeout(seconds * 1000, async {
             loop {
-                let newest = self.leadership.borrow().clone();
-                if let Some((at, leadership)) = newest
+                if let Some((at, leadership)) = self.leadership()
                     && let Ok(commit) = leadership.append([topic(&self.place.rt.random().to_string())])
                     && commit.committed().await.is_ok()
                 {
@@ -96,62 +116,24 @@ impl Running {
         }
     }
 
-    async fn call<T>(
-        &self,
-        from: usize,
-        to: NodeId,
-        answer: impl AsyncFnOnce(&Member) -> Result<T, EngineError>,
-    ) -> Result<T, ()> {
-        let to = to.0 as usize - 1;
+    async fn send(&self, from: usize, peer: Peer, request: Request) -> Result<Response, String> {
+        self.obstacles.borrow_mut().extend(self.nodes[from].obstacle());
+        self.fetches.set(self.fetches.get() + u64::from(matches!(request, Request::Fetch(_))));
+
+        let listens = |node: &Member| node.endpoints().iter().any(|own| own.address() == peer.address);
+        let to = self.nodes.iter().position(|node| listens(node) && peer.id.is_none_or(|id| id == node.id()));
+        let to = to.ok_or("connection refused")?;
+
+        self.travel(from, to).await;
+        let response = self.nodes[to].answer(request, |time| self.place.rt.sleep(time)).await;
+        self.travel(to, from).await;
+        response.map_err(|error| error.to_string())
+    }
+
+    async fn travel(&self, from: usize, to: usize) {
         self.sleep(1).await;
         if self.cut_off.get().is_some_and(|at| at == from || at == to) {
-            return Err(());
-        }
-        self.timeout(1000, answer(&self.nodes[to])).await.and_then(Result::ok).ok_or(())
-    }
-
-    async fn follow_then_lead(&self, at: usize) -> Result<(), EngineError> {
-        let node = &self.nodes[at];
-        let (patience, mut follower) = (1000 + self.place.rt.random() % 1000, node.follower());
-        while let Some(heard) = self.timeout(patience, self.hear_from_leader(at, &mut follower)).await {
-            heard?;
-        }
-
-        let elected = node
-            .campaign(|request| self.call(at, request.voter.id, async |to| to.answer_vote(request).await));
-        let Some(leadership) = elected.await? else { return Ok(()) };
-        self.leadership.replace(Some((at, leadership.clone())));
-        join(self.keep_followers(at, &leadership), leadership.activate()).await.0
-    }
-
-    async fn hear_from_leader(&self, at: usize, follower: &mut Follower) -> Result<(), EngineError> {
-        for any in self.nodes.iter().cycle() {
-            let request = follower.request()?;
-            let to = request.leader.unwrap_or(any.id());
-            self.fetches.set(self.fetches.get() + 1);
-
-            if let Ok(answer) =
-                self.call(at, to, async |to| to.answer_fetch(request, self.sleep(500)).await).await
-                && follower.apply(answer).await?
-            {
-                break;
-            }
-            self.sleep(200).await;
-        }
-        Ok(())
-    }
-
-    async fn keep_followers(&self, at: usize, leadership: &Leadership) -> Result<(), EngineError> {
-        loop {
-            for _ in 0..3 {
-                let told = leadership.announcements().into_iter().map(|request| {
-                    self.call(at, request.voter.id, async |to| to.answer_begin_epoch(request).await)
-                });
-                for answer in join(join_all(told), self.sleep(1000)).await.0.into_iter().flatten() {
-                    self.nodes[at].learn(&answer).await?;
-                }
-            }
-            leadership.check_quorum()?;
+            pending().await
         }
     }
 }
@@ -167,14 +149,6 @@ impl SlowDisk {
 }
 
 impl Layer for SlowDisk {
-    async fn open(&self, disk: &dyn Disk, path: &Path, how: OpenHow) -> IoResult<Arc<dyn File>> {
-        disk.open(path, how).await
-    }
-
-    async fn read_at(&self, file: &dyn File, position: u64, len: usize, buf: BytesMut) -> IoResult<BytesMut> {
-        file.read_at(position, len, buf).await
-    }
-
     async fn take(&self, disk: &dyn Disk, step: Step) -> IoResult<()> {
         self.wait(step.subject()).await;
         step.take(disk).await

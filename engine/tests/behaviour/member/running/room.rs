@@ -1,0 +1,76 @@
+//! Back pressure.
+
+use super::Running;
+use crate::member::nodes::*;
+use futures_util::future::join_all;
+use kraftlog::LogConfig;
+use kraftlog::prelude::*;
+use kraftlog::quorum::QuorumError;
+
+fn two_voters(limit: impl Fn(&mut LogConfig)) -> Running {
+    let mut quorum = Running::new(1, 2);
+    for node in &mut quorum.nodes {
+        quorum.place.run(node.close()).unwrap();
+        let builder = builder(&quorum.place, node.config().clone()).log_options(&limit);
+        *node = quorum.place.run(builder.start()).unwrap();
+    }
+    quorum
+}
+
+fn append(leadership: &Leadership, prefix: &str, count: usize) -> Result<Commit, EngineError> {
+    let names = Vec::from_iter((0..count).map(|number| format!("{prefix}-{number}")));
+    leadership.append(names.iter().map(|name| topic(name)))
+}
+
+#[test]
+fn appends_are_refused_at_the_limit_until_a_commit_makes_room() {
+    let quorum = two_voters(|options| options.uncommitted_records_max = 3);
+    quorum.run(async {
+        let (leader, leadership) = quorum.settled().await;
+        append(&leadership, "large", 100).unwrap().committed().await.unwrap();
+
+        for name in ["a", "b", "c"] {
+            let _ = append(&leadership, name, 1).unwrap();
+        }
+        assert!(matches!(retry(append(&leadership, "d", 3)), QuorumError::NoRoom { .. }));
+        leadership.room().await.unwrap();
+        let _ = append(&leadership, "d", 3).unwrap();
+
+        quorum.cut_off.set(Some(leader));
+        assert_eq!(leadership.room().await.unwrap_err().kind(), ErrorKind::LeadershipEnded);
+    });
+}
+
+#[test]
+fn clients_that_wait_for_room_are_refused_by_neither_limit() {
+    let limits: [fn(&mut LogConfig); 2] =
+        [|options| options.uncommitted_records_max = 5, |options| options.queue_bytes_max = 1000];
+    for limit in limits {
+        let quorum = two_voters(limit);
+        quorum.run(async {
+            let (_, leadership) = quorum.settled().await;
+            let client = async |id| {
+                for round in 0..10 {
+                    leadership.room().await.unwrap();
+                    let _ = append(&leadership, &format!("{id}-{round}"), 2).unwrap();
+                }
+            };
+
+            join_all((0..8).map(client)).await;
+            assert_eq!(leadership.read().await.unwrap().topics().len(), 161);
+        });
+    }
+}
+
+#[test]
+fn an_append_that_is_larger_than_the_queue_has_room_after_one_wait() {
+    let quorum = two_voters(|options| options.queue_bytes_max = 1000);
+    quorum.run(async {
+        let (_, leadership) = quorum.settled().await;
+        let _ = append(&leadership, "small", 1).unwrap();
+        assert_eq!(append(&leadership, "large", 100).unwrap_err().kind(), ErrorKind::Retry);
+
+        leadership.room().await.unwrap();
+        append(&leadership, "large", 100).unwrap().committed().await.unwrap();
+    });
+}
