@@ -116,7 +116,7 @@ pub(crate) fn fetch_until(leader: &Member, others: &[&Member], mut is_done: impl
     }
 }
 
-fn while_fetching<T>(leader: &Member, others: &[&Member], work: impl Future<Output = T>) -> T {
+pub(crate) fn while_fetching<T>(leader: &Member, others: &[&Member], work: impl Future<Output = T>) -> T {
     let (mut work, mut result) = (pin!(work), None);
 
     fetch_until(leader, others, || {

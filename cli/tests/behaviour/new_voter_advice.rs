@@ -2,7 +2,8 @@
 //!
 //! The nodes are those of kraftlog. No test here starts Kafka on a directory with the mark.
 
-use super::members::{Quorum, assert_has_the_topic, campaign, fetch_until, lead, stop};
+use super::earlier_versions::unpacked;
+use super::members::{Quorum, assert_has_the_topic, campaign, fetch_until, lead, stop, while_fetching};
 use super::repair::printed_command;
 use super::support::ID;
 use kraftlog_core::quorum::QuorumError;
@@ -92,6 +93,40 @@ fn the_restore_that_a_campaign_advises_after_two_lost_disks_gives_a_leader() {
     [one, two, three].into_iter().for_each(stop);
 
     quorum.follow_restore(&quorum.place.run(&["restore", "-c", "c2"]).expect(0, "--yes").out);
+    assert_has_the_topic(&lead(&quorum.start(2), &[]));
+}
+
+#[test]
+fn an_upgraded_quorum_is_sound_and_the_restore_after_two_replaced_directories_gives_a_leader() {
+    let quorum = Quorum::with_a_topic(3);
+    let [one, two, three] = [1, 2, 3].map(|id| quorum.start(id));
+    let leadership = lead(&two, &[&one, &three]);
+    let upgrade = async { leadership.upgrade_kraft_version().await?.committed().await };
+    while_fetching(&two, &[&one, &three], upgrade).unwrap();
+    [one, two, three].into_iter().for_each(stop);
+
+    quorum.place.run(&["verify", "--deep", "d1", "d2", "d3"]).expect(0, "Verdict: sound");
+    for id in [1, 3] {
+        std::fs::remove_dir_all(quorum.place.path(&format!("d{id}"))).unwrap();
+        quorum.place.run(&["format", "-c", &format!("c{id}"), "-t", ID]).expect(0, "");
+    }
+
+    let [one, two, three] = [1, 2, 3].map(|id| quorum.start(id));
+    let refusal = campaign(&two, &[&one, &three]).unwrap_err();
+    assert!(matches!(refusal.downcast_ref(), Some(QuorumError::VotersReplaced { .. })), "{refusal}");
+    [one, two, three].into_iter().for_each(stop);
+
+    quorum.follow_restore(&quorum.place.run(&["restore", "-c", "c2"]).expect(0, "--yes").out);
+    assert_has_the_topic(&lead(&quorum.start(2), &[]));
+}
+
+#[test]
+fn the_restore_that_the_start_advises_for_a_mark_of_0_1_3_gives_a_leader() {
+    let quorum = Quorum::configure(unpacked("3c8d9fc-new-voter-lost-vote"), 3);
+    std::fs::remove_dir_all(quorum.place.path("d3")).unwrap();
+    stop(quorum.start(2));
+
+    quorum.follow_restore(&quorum.place.run(&["restore", "-c", "c2", "--from", "d1"]).expect(0, "--yes").out);
     assert_has_the_topic(&lead(&quorum.start(2), &[]));
 }
 

@@ -5,6 +5,7 @@ use super::members::{self, Quorum};
 use super::repair::printed_command;
 use super::support::{DYNAMIC, Place};
 use super::verify::{node_tree, unchanged_json};
+use kraftlog_io::rt::block_on;
 use std::collections::BTreeSet;
 
 /// The commands of one way. `COPY` is the directory `copy`.
@@ -66,6 +67,25 @@ fn the_ways_copy_and_snapshot_lead_to_the_same_state_as_before() {
         assert_sound(&place);
         assert_eq!(place.run(&["diff", "d", "copy"]).code, 0, "{name}");
     }
+}
+
+#[test]
+fn the_repair_that_a_start_advises_for_a_damaged_snapshot_brings_the_topic_back() {
+    let quorum = Quorum::with_a_topic(1);
+    let (place, node) = (&quorum.place, quorum.start(1));
+    drop(members::lead(&node, &[]));
+    let id = block_on(node.loader().write_snapshot()).unwrap().id;
+    block_on(node.unchecked_log().delete_before(id)).unwrap();
+    members::stop(node);
+
+    let damage = format!("cp -r d1 whole && truncate -s 50 d1/__cluster_metadata-0/{id}.checkpoint");
+    place.shell(&damage).expect(0, "");
+    let refusal = format!("{:#}", quorum.try_start(1).unwrap_err());
+    assert!(refusal.contains("`kraftlog repair --from COPY`"), "{refusal}");
+
+    let plan = place.run(&["repair", "-c", "c1", "--from", "whole"]).out;
+    follow(place, &printed_command(&plan, "--yes"));
+    members::assert_has_the_topic(&members::lead(&quorum.start(1), &[]));
 }
 
 #[test]
