@@ -116,6 +116,49 @@ impl FromStr for Uuid {
     }
 }
 
+#[cfg(feature = "serde")]
+mod serialized {
+    use super::Uuid;
+    use serde::de::{Error, Visitor};
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+    use std::fmt;
+
+    /// Kafka's text in a format for humans, and 16 bytes in any other.
+    impl Serialize for Uuid {
+        fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+            if to.is_human_readable() { to.collect_str(self) } else { to.serialize_bytes(&self.0) }
+        }
+    }
+
+    impl<'de> Deserialize<'de> for Uuid {
+        fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Uuid, D::Error> {
+            if from.is_human_readable() {
+                from.deserialize_str(TextOrBytes)
+            } else {
+                from.deserialize_bytes(TextOrBytes)
+            }
+        }
+    }
+
+    struct TextOrBytes;
+
+    impl Visitor<'_> for TextOrBytes {
+        type Value = Uuid;
+
+        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            f.write_str("a UUID as 16 bytes, or as 22 characters of base64url")
+        }
+
+        fn visit_str<E: Error>(self, text: &str) -> Result<Uuid, E> {
+            text.parse().map_err(|_| E::custom("a UUID must be 22 characters of base64url"))
+        }
+
+        fn visit_bytes<E: Error>(self, bytes: &[u8]) -> Result<Uuid, E> {
+            bytes.try_into().map(Uuid).map_err(|_| E::invalid_length(bytes.len(), &self))
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

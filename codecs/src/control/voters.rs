@@ -40,6 +40,7 @@ pub struct Voter {
 
 /// One listener of a voter.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Endpoint {
     /// Name of the listener. Kafka stores it in upper case.
     pub name: String,
@@ -47,7 +48,8 @@ pub struct Endpoint {
     pub host: String,
     /// Port.
     pub port: u16,
-    /// Unknown tagged fields.
+    /// Unknown tagged fields. They belong to Kafka's encoding, so `serde` leaves them out.
+    #[cfg_attr(feature = "serde", serde(skip))]
     pub unknown_tags: UnknownTagsBuf,
 }
 

@@ -20,10 +20,12 @@ use bytes::Bytes;
 
 /// A leader's answer to a fetch.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum FetchAnswer {
     /// The logs are equal up to the follower's end.
     Records {
         /// Batches from there on, perhaps none. The last one may be incomplete.
+        #[cfg_attr(feature = "serde", serde(with = "crate::values::serialized::bytes"))]
         bytes: Bytes,
         /// What is committed, or [`FetchAnswer::NO_HIGH_WATERMARK`].
         high_watermark: Offset,

@@ -2,6 +2,9 @@
 //!
 //! A network must carry each field and each variant. So these types are exhaustive: a program that forgets one does not compile.
 //! The exceptions are `Refusal`, which travels as its code, and the lists of all requests and responses.
+//!
+//! Nodes of different releases exchange the form that `serde` derives. So the names and the order of fields
+//! and variants never change, also in the values inside. A new variant comes last.
 
 use crate::log::fetch::FetchAnswer;
 use crate::values::election::ReplicaKey;
@@ -12,7 +15,15 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// What [`Member::run`](super::Member::run) sends, and [`Member::answer`](super::Member::answer) takes.
+///
+/// # With the feature `serde`
+/// Requests and responses work with formats that describe themselves, such as JSON, and with compact ones,
+/// such as postcard. Later releases keep their form. Records are bytes, or base64 in a format for humans.
+///
+/// Bad bytes give an error. Limit the size of a message in your network, and decode it from a slice: some
+/// formats allocate what a length claims when they read from a stream.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[non_exhaustive]
 pub enum Request {
     /// From a candidate.
@@ -27,6 +38,7 @@ pub enum Request {
 
 /// The answer to the [`Request`] with the same name.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[non_exhaustive]
 #[must_use = "the sender of the request needs this response"]
 pub enum Response {
@@ -43,16 +55,20 @@ pub enum Response {
 
 /// The cluster as the sender of a request knows it. The receiver refuses the request if it knows another one. `None` is not compared.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Cluster {
     /// The cluster id, unless the sender has not learned it yet.
+    #[cfg_attr(feature = "serde", serde(with = "crate::values::serialized::optional_arc"))]
     pub id: Option<Arc<str>>,
     /// The voters, if the sender is one of a static quorum. Kafka's messages lack this field. Carry it in any other network: two lists can have
     /// majorities without a common voter.
+    #[cfg_attr(feature = "serde", serde(with = "crate::values::serialized::optional_arc"))]
     pub static_voters: Option<Arc<BTreeSet<NodeId>>>,
 }
 
 /// Kafka's Vote request. Its answer has `true` if the vote is granted.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct VoteRequest {
     /// The cluster of the sender.
     pub cluster: Cluster,
@@ -74,6 +90,7 @@ pub struct VoteRequest {
 
 /// Kafka's BeginQuorumEpoch request: the sender leads.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct BeginEpochRequest {
     /// The cluster of the sender.
     pub cluster: Cluster,
@@ -85,6 +102,7 @@ pub struct BeginEpochRequest {
 
 /// Kafka's EndQuorumEpoch request: the sender has resigned. It goes to each of the successors.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[must_use = "send it to its successors; otherwise they wait for their timers"]
 pub struct EndEpochRequest {
     /// The cluster of the sender.
@@ -105,6 +123,7 @@ impl EndEpochRequest {
 
 /// Kafka's Fetch or FetchSnapshot request.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct FetchRequest {
     /// The cluster of the sender.
     pub cluster: Cluster,
@@ -122,6 +141,7 @@ pub struct FetchRequest {
 
 /// What a follower asks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum Wanted {
     /// Fetch: the records after the follower's log.
     Records {
@@ -150,6 +170,7 @@ pub(super) const BROKER_NOT_AVAILABLE: Refusal = Refusal::Code(8);
 
 /// What a leader sends for a [`FetchRequest`].
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum FetchReply {
     /// For [`Wanted::Records`].
     Log(FetchAnswer),
@@ -159,6 +180,7 @@ pub enum FetchReply {
 
 /// The answer to a request of the type `R`. What it promises is durable.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[must_use = "the sender of the request needs this answer"]
 pub struct Answer<R, T = ()> {
     /// The request. If your network does not send it back, it must pair each answer with exactly the request that has caused it.
@@ -247,5 +269,21 @@ impl Refusal {
     pub fn from_code(code: i16) -> Option<Refusal> {
         let named = NAMED.into_iter().find(|refusal| refusal.code() == code);
         (code != 0).then(|| named.unwrap_or(Refusal::Code(code)))
+    }
+}
+
+/// Its [`code`](Refusal::code).
+#[cfg(feature = "serde")]
+impl serde::Serialize for Refusal {
+    fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        to.serialize_i16(self.code())
+    }
+}
+
+#[cfg(feature = "serde")]
+impl<'de> serde::Deserialize<'de> for Refusal {
+    fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Refusal, D::Error> {
+        let refusal = Refusal::from_code(i16::deserialize(from)?);
+        refusal.ok_or_else(|| serde::de::Error::custom("a refusal has the code 0, which means no error"))
     }
 }

@@ -6,6 +6,7 @@ use kraftlog_codecs::uuid::Uuid;
 
 /// A node with its metadata directory. A node that has lost its disk has another key, and is not the same voter any more.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct ReplicaKey {
     /// `node.id`.
     pub id: NodeId,

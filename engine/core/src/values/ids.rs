@@ -9,6 +9,7 @@ pub use kraftlog_codecs::control::{Endpoint, Voter, Voters as VoterSet};
 
 /// Position of a record in the log, counted in records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Offset(pub i64);
 
 impl Offset {
@@ -49,6 +50,7 @@ impl fmt::Display for Offset {
 
 /// Leader epoch: each new leader gets a higher one. 0 is the epoch before the first leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Epoch(pub i32);
 
 impl Epoch {
@@ -64,6 +66,7 @@ impl fmt::Display for Epoch {
 
 /// Id of a node (`node.id`). Never negative for an existing node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct NodeId(pub i32);
 
 impl fmt::Display for NodeId {
@@ -74,6 +77,7 @@ impl fmt::Display for NodeId {
 
 /// A leader that this node follows, and the epoch that it leads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Leader {
     /// The leader.
     pub node: NodeId,
@@ -92,6 +96,7 @@ impl fmt::Display for Leader {
 /// Ordered by epoch, then offset, as in Kafka (`OffsetAndEpoch.compareTo`). `Display` is the file name without
 /// its suffix.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct SnapshotId {
     /// The first offset that is not included.
     pub end_offset: Offset,

@@ -10,5 +10,7 @@ pub(crate) mod hold;
 pub(crate) mod ids;
 pub(crate) mod outcome;
 pub(crate) mod position;
+#[cfg(feature = "serde")]
+pub(crate) mod serialized;
 pub(crate) mod snapshot;
 pub(crate) mod target;

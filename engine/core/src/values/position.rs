@@ -4,6 +4,7 @@ use crate::values::ids::{Epoch, Offset, SnapshotId};
 
 /// The end of an epoch, as in the answers of Kafka's `OffsetsForLeaderEpoch`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct EpochEnd {
     /// The epoch.
     pub epoch: Epoch,

@@ -18,6 +18,7 @@ pub struct StoredSnapshot {
 
 /// Part of a snapshot file.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[non_exhaustive]
 pub struct SnapshotBytes {
     /// The snapshot.
@@ -27,6 +28,7 @@ pub struct SnapshotBytes {
     /// Where the part starts.
     pub position: u64,
     /// The bytes. They may start and end inside a batch.
+    #[cfg_attr(feature = "serde", serde(with = "crate::values::serialized::bytes"))]
     pub bytes: Bytes,
 }
 
