@@ -9,7 +9,6 @@ use super::published::Published;
 use super::snapshots;
 use super::state::State;
 use crate::contents::observed::Observed;
-use crate::lane::shared::lifetime::guarded;
 use crate::log::handle::MetadataLog;
 use crate::log::replay::{Replay, Replayed};
 use crate::node::{IdentityFiles, LearnedClusterId};
@@ -38,12 +37,7 @@ pub(super) struct LoaderLane {
 
 impl LoaderLane {
     /// Publishes images until an error, the close of the log, or the end of `wanted`.
-    pub(super) async fn run(self, wanted: impl Future) {
-        // After a panic, the log must have the cause before `self` is dropped.
-        guarded(Arc::downgrade(self.log.shared()), LANE, Box::pin(self.serve(wanted)), ()).await;
-    }
-
-    async fn serve(&self, wanted: impl Future) {
+    pub(super) async fn run(self: Arc<Self>, wanted: impl Future) {
         // This wait ends with the log, also during a pause or a long load.
         let closed = self.log.shared().contents.closed();
         let (wanted, closed, timer) = (pin!(wanted), pin!(closed), pin!(self.watch_the_time()));

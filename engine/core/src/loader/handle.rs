@@ -168,9 +168,12 @@ impl Loader {
 
     fn start_with(log: &MetadataLog, identity: Option<Arc<IdentityFiles>>) -> Result<Loader, LoadError> {
         let published = Arc::new(Observed::new(Published::default()));
-        let lane = LoaderLane { log: log.clone(), identity, published: Arc::clone(&published) };
+        let lane = Arc::new(LoaderLane { log: log.clone(), identity, published: Arc::clone(&published) });
         let (wanted, is_dropped) = oneshot();
-        log.shared().spawn_lane(LANE, |_, _| lane.run(is_dropped.into_answer()))?;
+
+        // The drop of the lane tells the readers why it has ended.
+        log.shared()
+            .spawn_lane_keeping(LANE, Arc::clone(&lane), |_, _| lane.run(is_dropped.into_answer()))?;
         Ok(Loader { log: log.clone(), published, seen: Offset::ZERO, _wanted: Arc::new(wanted) })
     }
 

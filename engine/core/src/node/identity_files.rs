@@ -17,15 +17,14 @@ use super::learned::LearnedClusterId;
 use super::plan::OfflineDir;
 use super::start::{DirLocks, StartedDirs};
 use crate::files::steps::{for_all, write_meta_properties};
+use crate::sync::guard::guard;
 use crate::sync::oneshot::{Receiver, oneshot};
 use crate::sync::{Mutex, OnceLock};
 use crate::values::error::fences;
 use crate::values::target::target;
-use futures_util::FutureExt;
 use kraftlog_codecs::meta_properties::MetaProperties;
 use kraftlog_io::task::UnblockDrop;
 use kraftlog_io::{DirId, Disk, IoError, Op, Rt};
-use std::panic::{AssertUnwindSafe, resume_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -153,7 +152,8 @@ impl IdentityFiles {
         let (files, cluster_id, source) = (Arc::clone(self), id.to_owned(), learned.to_string());
         // The lane waits for the lock of `state`, so it cannot finish before `writing` is set.
         let lane = async move |disk: Arc<dyn Disk>| {
-            let write = async {
+            let kept = Arc::clone(&files);
+            let write = async move {
                 let written = files.write_cluster_id(&*disk, &cluster_id).await;
                 if written.is_ok() {
                     tracing::info!(target: target!(), %cluster_id, %source, "learned the cluster id");
@@ -161,13 +161,14 @@ impl IdentityFiles {
                 files.finish(&cluster_id, written.is_ok());
                 written
             };
-            let ended = AssertUnwindSafe(write).catch_unwind().await;
+            let written = guard(write, move |panic| {
+                if let Some(panic) = panic {
+                    kept.panic.get_or_init(|| IoError::of_panic(LANE, &kept.metadata_dir, panic));
+                }
+            });
 
-            if let Err(panic) = &ended {
-                files.panic.get_or_init(|| IoError::of_panic(LANE, &files.metadata_dir, &**panic));
-            }
-            drop(files);
-            answer.send(ended.unwrap_or_else(|panic| resume_unwind(panic)));
+            // The guard drops both handles, so the lane holds no directory when the caller has its answer.
+            answer.send(written.await);
         };
         self.rt.spawn_lane(LANE, &self.metadata_dir, Box::new(move |disk| Box::pin(lane(disk))))?;
         let done = Arc::new(done);

@@ -8,6 +8,7 @@ pub(crate) mod budget;
 pub(crate) mod channel;
 pub(crate) mod ending;
 pub(crate) mod fence;
+pub(crate) mod guard;
 pub(crate) mod on_lane;
 pub(crate) mod oneshot;
 pub(crate) mod queue;

@@ -7,10 +7,10 @@
 //! The panic then continues into the runtime. A real one logs it, and a simulated machine fails its test.
 
 use crate::lane::shared::state::Shared;
+use crate::sync::guard::guard;
 use crate::values::error::QueueClosed;
-use futures_util::FutureExt;
 use kraftlog_io::{Disk, IoError, LaneFn, LocalFuture};
-use std::panic::{AssertUnwindSafe, resume_unwind};
+use std::any::Any;
 use std::sync::{Arc, Weak};
 
 impl Shared {
@@ -20,7 +20,17 @@ impl Shared {
         name: &'static str,
         lane: impl FnOnce(Arc<Shared>, Arc<dyn Disk>) -> F + Send + 'static,
     ) -> Result<(), IoError> {
-        self.rt.spawn_lane(name, &self.part_dir, self.counted(name, lane))
+        self.spawn_lane_keeping(name, (), lane)
+    }
+
+    /// As [`spawn_lane`](Shared::spawn_lane). After a panic, the log has the cause before `kept` is dropped.
+    pub(crate) fn spawn_lane_keeping<F: Future<Output = ()> + 'static>(
+        self: &Arc<Shared>,
+        name: &'static str,
+        kept: impl Send + 'static,
+        lane: impl FnOnce(Arc<Shared>, Arc<dyn Disk>) -> F + Send + 'static,
+    ) -> Result<(), IoError> {
+        self.rt.spawn_lane(name, &self.part_dir, self.counted(name, kept, lane))
     }
 
     /// As [`spawn_lane`](Shared::spawn_lane), for a lane with much I/O.
@@ -29,7 +39,7 @@ impl Shared {
         name: &'static str,
         lane: impl FnOnce(Arc<Shared>, Arc<dyn Disk>) -> F + Send + 'static,
     ) -> Result<(), IoError> {
-        self.rt.spawn_busy_lane(name, &self.part_dir, self.counted(name, lane))
+        self.rt.spawn_busy_lane(name, &self.part_dir, self.counted(name, (), lane))
     }
 
     /// Starts a lane that reads a snapshot. It does not hold the directory, and may outlive the log.
@@ -74,11 +84,12 @@ impl Shared {
     fn counted<F: Future<Output = ()> + 'static>(
         self: &Arc<Shared>,
         name: &'static str,
+        kept: impl Send + 'static,
         lane: impl FnOnce(Arc<Shared>, Arc<dyn Disk>) -> F + Send + 'static,
     ) -> LaneFn {
         let (shared, running, lease) = (Arc::clone(self), self.running.enter(), self.lease.upgrade());
         // Dropped in this order: `close` waits until no lane runs, and then the directory is free.
-        let held = (Arc::clone(self), lease, running);
+        let held = (kept, Arc::clone(self), lease, running);
         Box::new(move |disk| guarded(Arc::downgrade(&shared), name, Box::pin(lane(shared, disk)), held))
     }
 }
@@ -91,23 +102,28 @@ pub(crate) fn guarded<'a>(
     held: impl Sized + 'a,
 ) -> LocalFuture<'a, ()> {
     Box::pin(async move {
-        let mut unfinished = Unfinished(shared);
-        let ended = AssertUnwindSafe(work).catch_unwind().await;
-
-        if let (Some(shared), Err(panic)) = (std::mem::take(&mut unfinished.0).upgrade(), &ended) {
-            shared.end_after_panic(IoError::of_panic(name, &shared.part_dir, &**panic));
-        }
-        drop(held);
-        ended.unwrap_or_else(|panic| resume_unwind(panic));
+        let unfinished = Unfinished { shared, _held: held };
+        guard(work, |panic| unfinished.finish(name, panic)).await;
     })
 }
 
 /// Ends the log if the runtime drops a lane, as a simulated machine does at its end.
-struct Unfinished(Weak<Shared>);
+struct Unfinished<H> {
+    shared: Weak<Shared>,
+    _held: H,
+}
 
-impl Drop for Unfinished {
+impl<H> Unfinished<H> {
+    fn finish(mut self, name: &'static str, panic: Option<&(dyn Any + Send)>) {
+        if let (Some(shared), Some(panic)) = (std::mem::take(&mut self.shared).upgrade(), panic) {
+            shared.end_after_panic(IoError::of_panic(name, &shared.part_dir, panic));
+        }
+    }
+}
+
+impl<H> Drop for Unfinished<H> {
     fn drop(&mut self) {
-        if let Some(shared) = self.0.upgrade() {
+        if let Some(shared) = self.shared.upgrade() {
             shared.abandon(&QueueClosed::ByProgram);
         }
     }
