@@ -436,7 +436,7 @@ impl MetadataLog {
             return Ok(());
         }
 
-        let own = self.shared().config.cluster_id.as_deref();
+        let own = self.shared().cluster_id();
         let known = own.or(found.summary.cluster_id.as_deref()).or(replayed.cluster_id_in_any_record());
         let id = known.map_or_else(|| Uuid::random(|| self.rt().random()).to_string(), str::to_owned);
         found.added.extend(found.summary.add_cluster_id(&id)?);

@@ -82,10 +82,15 @@ pub(crate) struct DirInner {
     next_log: AtomicU64,
     /// The durable end of a log whose folder was taken away. No file can tell that to the next open.
     end_of_lost_log: Mutex<Option<Offset>>,
+    /// The cluster id, if a node has stored it here after its start. An open log uses it at once.
+    pub(crate) learned_cluster_id: SharedClusterId,
     use_: Arc<Use>,
     /// `None` for a directory that was freed; see [`DirInUse::get`].
     lock: Option<UnblockDrop<Lock>>,
 }
+
+/// A cluster id that is set once, when it is durable.
+pub(crate) type SharedClusterId = Arc<OnceLock<String>>;
 
 /// Whether a log is open in a directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -198,6 +203,7 @@ impl MetadataDir {
             log: Mutex::new(LogPlace::Free),
             next_log: AtomicU64::new(0),
             end_of_lost_log: Mutex::new(None),
+            learned_cluster_id: Arc::default(),
             use_: Arc::clone(&held.use_),
             lock,
         });

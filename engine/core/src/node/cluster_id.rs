@@ -55,7 +55,7 @@ impl ClusterId {
         self.shared.id.get().cloned()
     }
 
-    /// Waits until the id is known.
+    /// Waits until the id is known. The close of the node does not end this wait.
     ///
     /// # Cancel safety
     /// Dropping the future has no effect.

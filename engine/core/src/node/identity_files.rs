@@ -16,6 +16,7 @@ use super::error::LearnError;
 use super::learned::LearnedClusterId;
 use super::plan::OfflineDir;
 use super::start::{DirLocks, StartedDirs};
+use crate::files::dir::SharedClusterId;
 use crate::files::steps::{for_all, write_meta_properties};
 use crate::sync::guard::guard;
 use crate::sync::oneshot::{Receiver, oneshot};
@@ -33,6 +34,8 @@ const LANE: &str = "kraftlog-files";
 /// The `meta.properties` files of a started node.
 pub(crate) struct IdentityFiles {
     cluster_id: ClusterId,
+    /// Where the log finds an id that was learned.
+    id_for_log: SharedClusterId,
     state: Mutex<State>,
     /// Set if the lane that writes the cluster id has panicked. A loader then fences its log.
     pub(crate) panic: OnceLock<IoError>,
@@ -86,6 +89,7 @@ impl IdentityFiles {
     pub(super) fn new(
         started: StartedDirs,
         metadata_dir: &Path,
+        id_for_log: SharedClusterId,
         rt: Arc<dyn Rt>,
         locks: Arc<UnblockDrop<DirLocks>>,
     ) -> Arc<IdentityFiles> {
@@ -96,6 +100,7 @@ impl IdentityFiles {
         let cluster_id = last.and_then(|file| file.props.cluster_id.clone());
         Arc::new(IdentityFiles {
             cluster_id: ClusterId::new(cluster_id.as_deref()),
+            id_for_log,
             panic: OnceLock::new(),
             state: Mutex::new(State { files, cluster_id, writing: None }),
             offline_at_start: started.offline,
@@ -209,6 +214,8 @@ impl IdentityFiles {
     fn finish(&self, id: &str, is_durable: bool) {
         // Before `writing` is cleared, so that no call sees neither of them and writes again.
         if is_durable {
+            // The log is first, because a task that waits for the id may lead at once.
+            self.id_for_log.get_or_init(|| id.to_owned());
             self.cluster_id.set(id);
         }
         self.state.lock().writing = None;

@@ -236,7 +236,8 @@ impl Node {
         let identity = Identity { node_id: config.node_id(), dirs: dirs.collect() };
 
         let dir = config.metadata_dir().to_path_buf();
-        let files = unblock(move || IdentityFiles::new(started, &dir, rt, locks)).await;
+        let id_for_log = Arc::clone(&metadata_dir.inner().learned_cluster_id);
+        let files = unblock(move || IdentityFiles::new(started, &dir, id_for_log, rt, locks)).await;
         Ok(Node { config, identity, files, metadata_dir })
     }
 
@@ -279,9 +280,7 @@ impl Node {
         log_config
     }
 
-    /// Opens the metadata log of this node with [`log_config`](Node::log_config). The log keeps the cluster id that is known
-    /// now, with which it checks votes and the first records of a leader. A node that learns its id later opens the log again
-    /// before it may lead.
+    /// Opens the metadata log of this node with [`log_config`](Node::log_config).
     ///
     /// # Errors
     /// See [`MetadataLog::open`].
@@ -311,7 +310,7 @@ impl Node {
     /// it. If the id is known already, nothing is written, but another id is an error. So call it after every start: only this
     /// finds out that the node has the address of another cluster.
     ///
-    /// A log keeps the id that the node had at its open. So a controller that has learned its id must open the log again before it leads.
+    /// An open log of this node uses the id at once, so a controller needs no restart before it leads.
     ///
     /// # Errors
     /// [`LearnError`]. The id in memory did not change.

@@ -59,7 +59,8 @@ pub struct LogConfig {
     /// is alone: it is the only voter, or it knows no voters and has no `quorum-state`.
     pub node_id: Option<NodeId>,
     /// Cluster id of this node. With it, a `quorum-state` of version 0 that names another one is refused. If the
-    /// metadata.version needs the id in the log, the first leader writes this one.
+    /// metadata.version needs the id in the log, the first leader writes this one. With `None`, the log uses
+    /// the id that its node [learns](crate::node::Node::learn_cluster_id), also after the open.
     pub cluster_id: Option<String>,
     /// Voters of `controller.quorum.voters`. They are in force as long as no voter set is in the log.
     pub static_voters: Option<VoterSet>,

@@ -124,6 +124,7 @@ fn shared(
         rt: Arc::clone(dir.rt()),
         dir: dir.path().to_path_buf(),
         part_dir,
+        learned_cluster_id: Arc::clone(&dir.inner().learned_cluster_id),
         log_queue: Queue::new(order),
         failures_received: ReceivedFailures::new(),
         read_queue: Queue::new(()),

@@ -129,11 +129,11 @@ impl LogLane {
             return Err(QuorumWriteError::Invalid { cause });
         }
         if let (VersionData::V0 { cluster_id, .. }, Some(own)) =
-            (&state.version_data, &self.shared.config.cluster_id)
+            (&state.version_data, self.shared.cluster_id())
             && !cluster_id.is_empty()
             && cluster_id != own
         {
-            return Err(QuorumWriteError::OtherCluster { given: cluster_id.clone(), own: own.clone() });
+            return Err(QuorumWriteError::OtherCluster { given: cluster_id.clone(), own: own.to_owned() });
         }
         self.fence_if_other_vote().await.map_err(|cause| self.vote_failed(cause))?;
         let replaced = self.replace_or_free(names::QUORUM_STATE, &state.format()).await;

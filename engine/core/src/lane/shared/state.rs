@@ -10,7 +10,7 @@ use crate::contents::log::Contents;
 use crate::contents::observed::Observed;
 use crate::contents::vote::RecordedVote;
 use crate::files::active_segment::ActiveSegment;
-use crate::files::dir::LogLease;
+use crate::files::dir::{LogLease, SharedClusterId};
 use crate::lane::pace::FastestCommit;
 use crate::lane::patience::{Expected, Patience};
 use crate::lane::shared::cleaning::Cleaning;
@@ -45,6 +45,7 @@ pub(crate) struct Shared {
     /// `__cluster_metadata-0` in it.
     pub(crate) part_dir: PathBuf,
     pub(crate) config: LogConfig,
+    pub(crate) learned_cluster_id: SharedClusterId,
     pub(crate) log_queue: Queue<LogOp, Order, Box<LogLane>>,
     pub(crate) failures_received: Arc<ReceivedFailures>,
     pub(crate) read_queue: Queue<ReadOp>,
@@ -65,6 +66,11 @@ pub(crate) struct Shared {
 }
 
 impl Shared {
+    /// The cluster id of the options, or else the one that the node has learned.
+    pub(crate) fn cluster_id(&self) -> Option<&str> {
+        self.config.cluster_id.as_ref().or(self.learned_cluster_id.get()).map(String::as_str)
+    }
+
     /// Nothing more is written after `cause`, or after an earlier one, which is returned. Wakes all tasks that wait.
     pub(crate) fn fence(&self, cause: IoError) -> Fenced {
         let fenced = self.fence.raise(cause);
