@@ -7,6 +7,7 @@
 //! They do not validate a request. The name of a topic, the value of a config, and the choice of a leader are the caller's job.
 
 use super::error::QuorumError;
+use crate::values::ids::NodeId;
 use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion};
 use kraftlog_codecs::metadata::{
     AccessControlEntryRecord, Array, ConfigRecord, FeatureLevelRecord, MetadataRecord,
@@ -62,6 +63,17 @@ pub(super) fn check(
         }
     }
     Ok(())
+}
+
+/// A registered node that does not support this level, which is above 0. As in Kafka, a registration without
+/// the feature supports only level 0.
+pub(super) fn first_without_support(image: &Image, feature: &str, level: i16) -> Option<NodeId> {
+    let brokers = image.brokers().values().map(|broker| (broker.id, &broker.features));
+    let controllers = image.controllers().values().map(|controller| (controller.id, &controller.features));
+
+    brokers.chain(controllers).find_map(|(id, features)| {
+        features.get(feature).is_none_or(|levels| !levels.contains(&level)).then_some(NodeId(id))
+    })
 }
 
 /// No rule reads the topics, configs, or quotas of the image. So the most frequent records need no image after each of them.
@@ -151,6 +163,11 @@ fn check_feature(version: MetadataVersion, record: &FeatureLevelRecord<'_>) -> V
     if record.name == METADATA_VERSION {
         let new = MetadataVersion(level);
         let (first, last) = (MetadataVersion::MINIMUM, MetadataVersion::LATEST_PRODUCTION);
+        require!(
+            new == version || new != MetadataVersion::WITH_CLUSTER_ID,
+            "metadata.version {new} is not one of {first} to {last}, and only \
+             `upgrade_to_cluster_id_record` begins it"
+        );
         require!(
             new == version || new.is_production(),
             "metadata.version {new} is not one of {first} to {last}"

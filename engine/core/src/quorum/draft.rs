@@ -6,7 +6,7 @@
 use super::controller_rules;
 use super::error::QuorumError;
 use super::term::Term;
-use crate::bootstrap::ReplayedState;
+use crate::bootstrap::{ReplayedState, metadata_version_upgrade};
 use crate::error::EngineError;
 use crate::log::leader_batch::LeaderBatch;
 use crate::values::config::LogConfig;
@@ -53,7 +53,33 @@ impl Draft {
         let values = encode(records, self.end(), &mut replayed)?;
         controller_rules::check(self.image(), records, &values)?;
 
-        let mut batches = pack(term, &values, version_of(&self.replayed))?;
+        self.queue(term, &values, replayed)
+    }
+
+    /// As [`append`](Draft::append), for a metadata.version that the rules of a Kafka controller refuse.
+    pub(super) fn upgrade(
+        &mut self,
+        term: &Term,
+        to: MetadataVersion,
+        cluster_id: &str,
+    ) -> Result<Offset, EngineError> {
+        let values = metadata_version_upgrade(&self.replayed, to, Some(cluster_id))?;
+
+        let mut replayed = self.replayed.clone();
+        for value in &values {
+            replayed.apply_record(self.end(), &MetadataRecord::decode(value)?.record)?;
+        }
+        self.queue(term, &values, replayed)
+    }
+
+    /// `replayed` is the state after these records.
+    fn queue(
+        &mut self,
+        term: &Term,
+        values: &[Vec<u8>],
+        replayed: ReplayedState,
+    ) -> Result<Offset, EngineError> {
+        let mut batches = pack(term, values, version_of(&self.replayed))?;
         let bytes = batches.iter().map(|batch| batch.bytes.len()).sum();
         let mut share = term.log.take_share(bytes).inspect_err(|_| self.full_queue_end = self.end())?;
 

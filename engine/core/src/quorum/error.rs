@@ -249,6 +249,11 @@ pub enum QuorumError {
     )]
     #[non_exhaustive]
     OnlyStatic { node: NodeId },
+    #[error(
+        "the registration of node {node} does not support metadata.version {version}, so nothing was changed; register it again with a build that does, or stop and unregister it"
+    )]
+    #[non_exhaustive]
+    VersionNotSupported { node: NodeId, version: MetadataVersion },
 }
 
 impl QuorumError {
@@ -287,6 +292,7 @@ impl QuorumError {
             E::IsLeader { .. }
             | E::Running
             | E::OnlyStatic { .. }
+            | E::VersionNotSupported { .. }
             | E::NotActive { .. }
             | E::NotAVoter { .. }
             | E::NotAlone { .. }

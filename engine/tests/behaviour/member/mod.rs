@@ -2,6 +2,7 @@
 
 mod addresses;
 mod all_voters;
+mod cluster_id;
 mod configuration;
 mod elections;
 mod following;
