@@ -6,7 +6,7 @@
 
 use kraftlog_tests::crash::exhaustive::{self, Bounds, Scenario};
 use kraftlog_tests::crash::identity::{self, STORIES};
-use kraftlog_tests::crash::{Tally, Violation, faults, quorum, random};
+use kraftlog_tests::crash::{Tally, Violation, cluster_id, faults, quorum, random};
 
 fn sample<T>(cases: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
     let is_all = std::env::var("KRAFTLOG_CRASHES").is_ok_and(|value| value == "all");
@@ -49,6 +49,16 @@ fn an_identity_is_complete_or_missing_and_never_changes() {
     let mut tally = Tally::default();
     let violation = (0..STORIES.len()).find_map(|story| identity::explore(story, &mut tally));
     expect_none("identities", &tally, violation);
+}
+
+#[test]
+fn a_member_that_upgrades_or_learns_its_cluster_id_has_the_old_state_or_the_new_one() {
+    let mut tally = Tally::default();
+    let violation = cluster_id::explore(&mut tally);
+    expect_none("cluster ids of members", &tally, violation);
+
+    let states = Vec::from_iter(tally.events.into_keys());
+    assert_eq!(states, ["learned", "old state", "upgraded", "upgraded and learned"]);
 }
 
 #[test]

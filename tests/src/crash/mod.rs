@@ -10,6 +10,7 @@
 //! - [`program`]: histories written as bytes, for a fuzzer.
 //! - [`identity`]: format, start, and learning the cluster id, with crashes and faults at every step.
 //! - [`repair`]: a repair and its undo, likewise.
+//! - [`cluster_id`]: a `Member` puts the cluster id into the log or learns it, with crashes at every step.
 //! - [`mistakes`]: the same with an injected mistake, to prove that the tests find it.
 //!
 //! Every exploration of one node runs with operations that take no time and with operations that take time (`LATENCIES`).
@@ -29,6 +30,7 @@
 //! be complete or a prefix, votes must never go back, and identities must never change.
 
 mod check;
+pub mod cluster_id;
 pub mod exhaustive;
 mod expect;
 pub mod faults;

@@ -10,6 +10,7 @@
 //! crash --scenario NAME [--faults]                      one scenario, as a violation names it
 //! crash --identity N                                    one story of format and start, likewise
 //! crash --loader                                        a node with a loader
+//! crash --cluster-id                                    a member upgrades to the cluster id, or learns it
 //! crash --repair                                        repairs and their undo, which no other form explores
 //! crash --seed N --history N                            one random history, likewise
 //! ... --mistake N                                       the same with an injected mistake, as `--mistakes` names it
@@ -24,7 +25,9 @@
 
 use kraftlog_tests::crash::exhaustive::{self, Bounds, Scenario};
 use kraftlog_tests::crash::mistakes::{self, MISTAKES, Mistake, NO_MISTAKE};
-use kraftlog_tests::crash::{Tally, Violation, faults, identity, loader, quick, quorum, random, repair};
+use kraftlog_tests::crash::{
+    Tally, Violation, cluster_id, faults, identity, loader, quick, quorum, random, repair,
+};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Mutex;
@@ -47,6 +50,7 @@ struct Args {
     quorums: Option<u64>,
     identity: Option<usize>,
     loader: bool,
+    cluster_id: bool,
     repair: bool,
     save: PathBuf,
 }
@@ -56,7 +60,7 @@ fn main() -> ExitCode {
         Ok(args) => args,
         Err(message) => {
             eprintln!(
-                "{message}\nusage: crash [--seed N] [--seconds N] [--threads N] [--save DIR] [--exhaustive | --part K/N | --quick | --mistakes | --scenario NAME [--faults] | --identity N | --loader | --repair | --history N | --quorums N | --quorum N]"
+                "{message}\nusage: crash [--seed N] [--seconds N] [--threads N] [--save DIR] [--exhaustive | --part K/N | --quick | --mistakes | --scenario NAME [--faults] | --identity N | --loader | --cluster-id | --repair | --history N | --quorums N | --quorum N]"
             );
             return ExitCode::from(2);
         }
@@ -78,6 +82,8 @@ fn main() -> ExitCode {
         identity::explore(story, &mut tally)
     } else if args.loader {
         loader::explore(&mut tally)
+    } else if args.cluster_id {
+        cluster_id::explore(&mut tally)
     } else if args.repair {
         repair::explore(&mut tally)
     } else if let Some(history) = args.history {
@@ -277,6 +283,7 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<Args, String> {
         quorums: None,
         identity: None,
         loader: false,
+        cluster_id: false,
         repair: false,
         save: PathBuf::from("target/crash-violation"),
     };
@@ -293,6 +300,7 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<Args, String> {
                 args.identity = Some(known.ok_or(format!("there are {} stories", identity::STORIES.len()))?);
             }
             "--loader" => args.loader = true,
+            "--cluster-id" => args.cluster_id = true,
             "--repair" => args.repair = true,
             "--history" => args.history = Some(number(value()?)?),
             "--quorum" => args.quorum = Some(number(value()?)?),
