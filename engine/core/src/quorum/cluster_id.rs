@@ -4,7 +4,7 @@
 //! it. But a leader of version 0.1.3 or of Kafka may have added it. Its quorum may need its vote, so such a
 //! voter takes part, and only warns.
 
-use super::controller_rules::first_without_support;
+use super::controller_rules::check_support;
 use super::draft::Draft;
 use super::error::QuorumError;
 use super::leadership::{Commit, Leadership};
@@ -70,9 +70,7 @@ impl Leadership {
         }
 
         let version = MetadataVersion::WITH_CLUSTER_ID;
-        if let Some(node) = first_without_support(draft.image(), METADATA_VERSION, version.0) {
-            return Err(QuorumError::VersionNotSupported { node, version }.into());
-        }
+        check_support(draft.image(), METADATA_VERSION, version.0)?;
         let member = self.member();
         let id = member.cluster_id().get().ok_or(QuorumError::NoClusterId { node: member.id() })?;
 

@@ -65,15 +65,18 @@ pub(super) fn check(
     Ok(())
 }
 
-/// A registered node that does not support this level, which is above 0. As in Kafka, a registration without
-/// the feature supports only level 0.
-pub(super) fn first_without_support(image: &Image, feature: &str, level: i16) -> Option<NodeId> {
+/// Each registered node must support this level, which is above 0. As in Kafka, a registration without the
+/// feature supports only level 0.
+pub(super) fn check_support(image: &Image, feature: &'static str, level: i16) -> Result<(), QuorumError> {
     let brokers = image.brokers().values().map(|broker| (broker.id, &broker.features));
     let controllers = image.controllers().values().map(|controller| (controller.id, &controller.features));
 
-    brokers.chain(controllers).find_map(|(id, features)| {
-        features.get(feature).is_none_or(|levels| !levels.contains(&level)).then_some(NodeId(id))
-    })
+    for (id, features) in brokers.chain(controllers) {
+        if features.get(feature).is_none_or(|levels| !levels.contains(&level)) {
+            return Err(QuorumError::LevelNotSupported { node: NodeId(id), feature, level });
+        }
+    }
+    Ok(())
 }
 
 /// No rule reads the topics, configs, or quotas of the image. So the most frequent records need no image after each of them.

@@ -245,15 +245,10 @@ pub enum QuorumError {
     #[non_exhaustive]
     NoClusterId { node: NodeId },
     #[error(
-        "the registration of node {node} does not support kraft.version 1, so nothing was changed; upgrade that node first"
+        "the registration of node {node} does not support level {level} of {feature}, so nothing was changed; register it again with a build that does, or stop and unregister it"
     )]
     #[non_exhaustive]
-    OnlyStatic { node: NodeId },
-    #[error(
-        "the registration of node {node} does not support metadata.version {version}, so nothing was changed; register it again with a build that does, or stop and unregister it"
-    )]
-    #[non_exhaustive]
-    VersionNotSupported { node: NodeId, version: MetadataVersion },
+    LevelNotSupported { node: NodeId, feature: &'static str, level: i16 },
 }
 
 impl QuorumError {
@@ -291,8 +286,7 @@ impl QuorumError {
             E::NotUnderstood { .. } | E::StaticQuorum => ErrorKind::Unsupported,
             E::IsLeader { .. }
             | E::Running
-            | E::OnlyStatic { .. }
-            | E::VersionNotSupported { .. }
+            | E::LevelNotSupported { .. }
             | E::NotActive { .. }
             | E::NotAVoter { .. }
             | E::NotAlone { .. }

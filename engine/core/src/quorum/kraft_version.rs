@@ -4,17 +4,17 @@
 //! majority stays one. Kafka learns these ids from UpdateRaftVoter. Here, the fetches have them: a node that
 //! names its directory in a fetch also supports the version.
 
+use super::controller_rules::check_support;
 use super::draft::Draft;
 use super::error::QuorumError;
 use super::leadership::{Commit, Leadership};
 use crate::error::EngineError;
 use crate::values::election::ReplicaKey;
-use crate::values::ids::{NodeId, Offset, Voter};
+use crate::values::ids::{Offset, Voter};
 use crate::values::outcome::control::KRAFT_VERSION_MAX;
 use futures_util::future::try_join_all;
 use kraftlog_codecs::control::{ControlRecord, KRaftVersion};
 use kraftlog_codecs::features::Feature;
-use kraftlog_image::Image;
 
 const DYNAMIC: i16 = 1;
 
@@ -28,8 +28,8 @@ impl Leadership {
     /// voters by bootstrap servers in the configuration of each node.
     ///
     /// # Errors
-    /// `Retry` if a voter is silent, is new, or has not caught up. A registered broker or controller does not
-    /// support the version. These refusals change nothing.
+    /// `Retry` if a voter is silent, is new, has not caught up, or has no cluster id. A registered broker or
+    /// controller does not support the version. These refusals change nothing.
     ///
     /// # Cancel safety
     /// Dropping the future changes nothing.
@@ -63,10 +63,8 @@ impl Leadership {
         if self.member().kraft_version() >= DYNAMIC || draft.voters_end > Offset::ZERO {
             return Ok(Some(Commit { term: self.term().clone(), end: draft.end() }));
         }
-        match first_without_support(draft.image()) {
-            Some(node) => Err(QuorumError::OnlyStatic { node }.into()),
-            None => Ok(None),
-        }
+        check_support(draft.image(), Feature::KRaftVersion.name(), DYNAMIC)?;
+        Ok(None)
     }
 
     fn with_directory(&self, voter: Voter) -> Result<Voter, EngineError> {
@@ -80,15 +78,4 @@ impl Leadership {
         let directory_id = known.ok_or(QuorumError::NotFetching { node: key.id })?;
         Ok(Voter { directory_id, kraft_version_max: KRAFT_VERSION_MAX, ..voter })
     }
-}
-
-/// As in Kafka, a registration without the feature supports only level 0.
-fn first_without_support(image: &Image) -> Option<NodeId> {
-    let brokers = image.brokers().values().map(|broker| (broker.id, &broker.features));
-    let controllers = image.controllers().values().map(|controller| (controller.id, &controller.features));
-
-    brokers.chain(controllers).find_map(|(id, features)| {
-        let levels = features.get(Feature::KRaftVersion.name());
-        levels.is_none_or(|levels| !levels.contains(&DYNAMIC)).then_some(NodeId(id))
-    })
 }

@@ -42,9 +42,6 @@ impl Leadership {
         self.with_draft(|draft| self.check_new(&self.changeable_voters(draft)?, &new))?;
 
         self.wait_for_fetch(key).await?;
-        if !self.term().with_replicas(|replicas, _| replicas.names_cluster(key))? {
-            return Err(QuorumError::NoClusterId { node: id }.into());
-        }
 
         // A Kafka broker fetches as a controller does.
         let image = self.image()?;
@@ -138,6 +135,7 @@ impl Leadership {
         Ok(self.member().check_endpoints(node, &new.endpoints)?)
     }
 
+    /// Fails unless a new fetch shows that this node can be a voter.
     pub(super) async fn wait_for_fetch(&self, key: ReplicaKey) -> Result<(), EngineError> {
         let end = self.term().log.high_watermark();
         self.term().with_replicas(|replicas, _| replicas.await_fetch(key, end))?;
@@ -148,6 +146,9 @@ impl Leadership {
         // A check may have ended the wait.
         if !self.term().with_replicas(|replicas, _| replicas.has_caught_up(key, end))? {
             return Err(QuorumError::NotFetching { node: key.id }.into());
+        }
+        if !self.term().with_replicas(|replicas, _| replicas.names_cluster(key))? {
+            return Err(QuorumError::NoClusterId { node: key.id }.into());
         }
         Ok(())
     }

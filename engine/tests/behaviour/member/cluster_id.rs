@@ -145,7 +145,7 @@ fn each_registered_node_must_support_the_level() {
             );
         };
         let obstacle = || match refusal(leadership.upgrade_to_cluster_id_record()) {
-            QuorumError::VersionNotSupported { node, version: LEVEL, .. } => node,
+            QuorumError::LevelNotSupported { node, level, .. } if level == LEVEL.0 => node,
             other => panic!("{other}"),
         };
 

@@ -99,7 +99,7 @@ fn the_upgrade_is_refused_until_each_registered_node_supports_it() {
         let old = RegisterControllerRecord { controller_id: 7, ..Default::default() };
         let _ = leadership.append([old]).unwrap();
         let refusal = refusal(leadership.upgrade_kraft_version().await);
-        assert!(matches!(refusal, QuorumError::OnlyStatic { node: NodeId(7), .. }));
+        assert!(matches!(refusal, QuorumError::LevelNotSupported { node: NodeId(7), .. }));
 
         let feature =
             ControllerFeature { name: "kraft.version", max_supported_version: 1, ..Default::default() };
