@@ -7,8 +7,62 @@
 //! kraftlog = { package = "kraftlog-core", git = "file:///path/to/kraftlog" }
 //! ```
 //!
-//! Begin with the module `quorum`, which has the rules of safety of a node. In the repository, `docs/embedding.md` leads from a first program to
-//! a voter. A program with a consensus of its own starts a [`node::Node`], and uses its [`MetadataLog`].
+//! # A first program
+//!
+//! This node is the only voter of a new cluster, in a temporary directory of the crate `tempfile`.
+//!
+#![cfg_attr(feature = "loader", doc = "```")]
+#![cfg_attr(not(feature = "loader"), doc = "```ignore")]
+//! # use kraftlog_core as kraftlog;
+//! use kraftlog::codecs::metadata::TopicRecord;
+//! use kraftlog::prelude::*;
+//!
+//! fn main() -> Result<(), Box<dyn std::error::Error>> {
+//!     let folder = tempfile::tempdir()?;
+//!     kraftlog::io::rt::block_on(run(folder.path()))?; // any async runtime works
+//!     Ok(())
+//! }
+//!
+//! async fn run(dir: &std::path::Path) -> Result<(), EngineError> {
+//!     let config = NodeConfig::builder(NodeId(1), dir).voter(NodeId(1), "localhost", 9093).build()?;
+//!     format(&FormatRequest::new(config.clone(), "Jk01gj4RQRegVl2GLqYuTg")).await?; // once, with the cluster id
+//!
+//!     let node = Member::start(config).await?; // locks the directory, and recovers from any crash
+//!     let leadership = node.lead_alone().await?; // refuses if the quorum has other voters
+//!     leadership.activate().await?; // after each election; a new cluster gets its first records
+//!
+//!     let topic = TopicRecord { name: "orders", topic_id: node.random_id(), ..Default::default() };
+//!     let end = leadership.append([topic])?.committed().await?; // on stable storage
+//!
+//!     println!("the cluster has {} topic", node.loader().wait_for(end).await?.topics().len());
+//!     node.close().await
+//! }
+//! ```
+//!
+//! # Where to continue
+//!
+//! In the repository, `docs/embedding.md` leads from this program to a quorum of three.
+//!
+//! | name | use |
+//! | --- | --- |
+//! | [`NodeConfig`](node::NodeConfig) | The settings of a node, also from its `server.properties`. |
+//! | [`FormatRequest`](format::FormatRequest) | Describes the format of a new node. |
+//! | [`Member`] | A started node, in any role. It keeps the rules of safety for you. |
+//! | [`Loader`] | Keeps the state of the cluster current, and writes snapshots. |
+//! | [`ErrorKind`] | Says what a caller can do about an error. |
+//! | [`MetadataLog`] | The log below a member, with the guide for a consensus of your own. |
+//!
+#![cfg_attr(feature = "loader", doc = "[`Member`]: quorum::Member\n[`Loader`]: loader::Loader")]
+#![cfg_attr(not(feature = "loader"), doc = "[`Member`]: #features\n[`Loader`]: #features")]
+//!
+//! # Threads and runtimes
+//!
+//! Handles are `Clone + Send + Sync`. Futures are `Send` and run on any runtime, because each open log has
+//! its own threads. It can also append as a task of your [executor](io::LocalExecutor). A program without a
+//! runtime calls [`io::rt::block_on`].
+//!
+//! A function that takes a `&mut dyn FnMut` has no `Send` future, and its documentation names a form that has
+//! one. A function that takes a [`Disk`](io::Disk) makes the system calls of that disk in the caller's task.
 //!
 //! # Features
 //!
@@ -16,6 +70,7 @@
 //! - `uring` (default): the io_uring back end, on Linux with glibc. See [`io::BackendChoice`] for how one is chosen.
 //! - `sim`: the simulated machine, for tests.
 //! - `metrics`: gives the [`Metrics`] of a log to the recorder of the `metrics` crate.
+//! - `serde`: `Serialize` and `Deserialize` for the messages of `quorum`.
 #![forbid(unsafe_code)]
 
 pub mod bootstrap;

@@ -1,5 +1,5 @@
-//! The follower on the front page of the crate, with everything that can happen to one: the next leader has other records,
-//! the leader has removed the records that it needs, and it stops at any moment.
+//! The follower in the guide of `MetadataLog`, with everything that can happen to one: the next leader has
+//! other records, the leader has removed the records that it needs, and it stops at any moment.
 
 use crate::support::sim_node::disks_during;
 use crate::support::snapshots::numbered;
@@ -41,10 +41,10 @@ fn text_of_follow(source: &str) -> &str {
 }
 
 #[test]
-fn the_follower_of_these_tests_is_the_one_on_the_front_page() {
-    let page = include_str!("../../src/lib.rs");
+fn the_follower_of_these_tests_is_the_one_in_the_guide() {
+    let page = include_str!("../../core/src/log/handle.rs");
     let page: String =
-        page.lines().map(|line| line.strip_prefix("//! ").unwrap_or("").to_string() + "\n").collect();
+        page.lines().map(|line| line.strip_prefix("/// ").unwrap_or("").to_string() + "\n").collect();
     assert_eq!(text_of_follow(&page), text_of_follow(include_str!("follower_example.rs")));
 }
 
@@ -142,7 +142,7 @@ fn run(disk: SimDisk, before: Before) -> Machine {
 }
 
 #[test]
-fn the_follower_on_the_front_page_survives_a_restart_at_any_moment() {
+fn the_follower_in_the_guide_survives_a_restart_at_any_moment() {
     for (diverged, removed) in [(false, false), (true, false), (false, true), (true, true)] {
         let before = Before { diverged, removed };
         let machine = Machine::with_disk(disk(before), Latency::None, 1);

@@ -8,6 +8,7 @@ mod dependencies;
 mod deploy;
 mod differential_batches;
 mod differential_zstd;
+mod first_program;
 mod fixtures_codecs;
 mod format_doc;
 mod hostile_codecs;

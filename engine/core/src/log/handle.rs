@@ -19,28 +19,55 @@ use std::sync::Arc;
 /// The metadata log of one open directory. Clones share it. Dropping the last one finishes what is queued and frees the
 /// directory.
 ///
-/// # Which append?
+/// This guide is for a program with a consensus of its own. All others use `quorum::Member`, which keeps
+/// these rules for them.
 ///
-/// Each call appends after all earlier ones. A [`Ticket`](crate::Ticket) has the offsets at once, and tells when the batch is durable.
-/// If an append fails, the log refuses those of the leader until a caller has received that failure, from a ticket or from such a refusal.
+/// # Which append?
 ///
 /// | method | use it when | it takes | if the queue is full |
 /// | --- | --- | --- | --- |
 /// | [`append_records`](Self::append_records) | you lead; **begin with this one** | encoded records | it fails |
-/// | [`append_records_when_possible`](Self::append_records_when_possible) | you lead, and tasks may write faster than the disk | encoded records | the task waits |
-/// | [`append_records_after`](Self::append_records_after) | you lead, and no other task's records may come before yours | encoded records, and the end that you expect | the task waits |
-/// | [`append_records_and_wait`](Self::append_records_and_wait) | you lead, on a thread that may block until they are durable | encoded records | the thread waits |
 /// | [`append_as_leader`](Self::append_as_leader) | you lead, and build your own batches | one batch | it fails |
-/// | [`try_append`](Self::try_append) | you lead, and have called [`reserve`](Self::reserve), to append under a lock of your own | one batch | it uses the permit |
-/// | [`append_and_wait`](Self::append_and_wait) | you lead, on a thread that may block until it is durable | one batch | the thread waits |
-/// | `append_and_wait_as_task` | you test `append_and_wait` on a simulated machine (feature `sim`) | one batch | the task waits |
-/// | [`append_leader_change`](Self::append_leader_change) | you begin an epoch without [`become_leader`](Self::become_leader), which calls it | the voters | it fails |
 /// | [`append_as_follower`](Self::append_as_follower) | you follow, and a leader has answered a fetch | its batches | it fails |
-/// | [`append_at`](Self::append_at) | you assign offsets and decide who leads yourself | one batch | it fails |
+/// | [`append_records_and_wait`](Self::append_records_and_wait) | you lead, on a thread that may block until they are durable | encoded records | the thread waits |
+///
+/// Each call appends after all earlier ones. A [`Ticket`](crate::Ticket) has the offsets at once, and tells when the batch is durable.
+/// If an append fails, the log refuses those of the leader until a caller has received that failure, from a ticket or from such a refusal.
+///
+/// A thread that may block is fastest with `append_records_and_wait`. It may then write to the log itself,
+/// also the batches of other clients. So it must have the same permissions and file descriptors as the rest
+/// of the process. A thread with a sandbox of its own should use tickets.
+///
+/// The [other appends](#other-appends) are for special cases. This is the shortest program:
+///
+/// ```
+/// # use kraftlog_core as kraftlog;
+/// use kraftlog::io::BackendChoice;
+/// use kraftlog::{Epoch, Isolation, LogConfig, MetadataDir, MetadataLog};
+///
+/// # fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// # let temporary = tempfile::tempdir()?;
+/// # let path = temporary.path();
+/// # let record = [1_u8, 20, 0, 0]; // a NoOpRecord
+/// let dir = MetadataDir::open_blocking(path, BackendChoice::Auto)?; // locks the directory
+/// let (log, report) = MetadataLog::open_blocking(dir, LogConfig::default())?; // recovers it from any crash
+/// println!("{report}");
+/// log.initialize_leader_epoch_blocking(Epoch(1))?;
+/// let appended = log.append_records_and_wait(Epoch(1), [record])?; // on stable storage
+/// let read = log.read_blocking(appended.first, Isolation::Uncommitted, 1 << 20)?;
+/// log.close_blocking()?;
+/// # assert!(!read.bytes.is_empty());
+/// # Ok(())
+/// # }
+/// ```
 ///
 /// # With a consensus of your own
 ///
-/// The module `quorum` applies the rules of this section for you. They matter only if you vote, lead, and follow with the calls of this type.
+/// Start a [`Node`](crate::node::Node), which locks the directories and checks their identity, and call its
+/// [`open_log`](crate::node::Node::open_log). That log checks the order of the calls: it refuses an append
+/// before `become_leader` or `follow`, and an epoch that begins before its vote is recorded.
+/// In the repository, `engine/examples/leader.rs` is a complete program, from the format to a restart.
+///
 /// Most async calls have a twin that ends with `_blocking`; do not call such a twin inside an async task.
 ///
 /// ## What must be durable before which answer
@@ -76,14 +103,66 @@ use std::sync::Arc;
 /// 5. Append. The log does not compare records with the state of the cluster. A committed record that does not fit, such as a second topic with one name, stops
 ///    each loader for ever. So apply each record to an `image::Replayer` first.
 ///
+/// After a restart, the log knows that records are committed only up to the newest snapshot. So a replay
+/// reaches the later ones only when the node leads or follows, and has learned the high watermark.
+///
 /// Kafka's leader counts itself directly before its `flush`. So as the only voter, it can commit records that are not durable yet, with Kafka's own log as well as
 /// with this one.
 ///
 /// ## Follow
 ///
-/// Call [`follow`](Self::follow). Then send [`durable_position`](Self::durable_position) in each fetch, and give the answer to [`apply_fetch`](Self::apply_fetch), whose
-/// result says what comes next. After `Gap`, `Overlap`, and `BadBatch`, fetch again. A correct node can also be refused because another task has just stored a newer
-/// epoch; ignore the late answer then.
+/// Call [`follow`](Self::follow). Then send [`durable_position`](Self::durable_position) in each fetch, and
+/// give the answer to [`apply_fetch`](Self::apply_fetch), which also learns what is committed. This follower
+/// is complete. It removes what the leader does not have, takes a snapshot if the leader has removed the
+/// records, and can be stopped at any moment:
+///
+/// ```
+/// # use kraftlog_core as kraftlog;
+/// use kraftlog::{FetchOutcome, Leader, MetadataLog};
+///
+/// async fn follow(log: &MetadataLog, from: Leader, leader: &MetadataLog) -> Result<(), Box<dyn std::error::Error>> {
+///     log.follow(from.epoch, from.node).await?;
+///     loop {
+///         let asked = log.durable_position();
+///         let answer = leader.answer_fetch(asked, 1 << 20).await?; // in a real node, a Fetch request
+///         match log.apply_fetch(from, asked, answer).await? {
+///             // The next request tells the leader that this node has the records, so they must be durable.
+///             FetchOutcome::Queued(ticket) => drop(ticket.durable().await?),
+///             FetchOutcome::Truncated(_) => {}
+///             FetchOutcome::Snapshot(mut receiver) => {
+///                 while !receiver.is_complete() {
+///                     // In a real node, a FetchSnapshot request.
+///                     let part = leader.snapshot_bytes(receiver.id(), receiver.position(), 1 << 20).await?;
+///                     receiver.write(from, part).await?;
+///                 }
+///                 receiver.finish().await?; // checked, durable, and the log continues after it
+///             }
+///             FetchOutcome::Nothing => return Ok(()), // a real node asks again
+///         }
+///     }
+/// }
+/// # use kraftlog::io::BackendChoice;
+/// # use kraftlog::{Epoch, LogConfig, MetadataDir, NodeId};
+/// # fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// # let temporary = tempfile::tempdir()?;
+/// # let open = |name| {
+/// #     let path = temporary.path().join(name);
+/// #     std::fs::create_dir(&path)?;
+/// #     let dir = MetadataDir::open_blocking(&path, BackendChoice::Auto)?;
+/// #     Ok::<_, Box<dyn std::error::Error>>(MetadataLog::open_blocking(dir, LogConfig::default())?.0)
+/// # };
+/// # let (leader, log) = (open("leader")?, open("follower")?);
+/// # leader.initialize_leader_epoch_blocking(Epoch(3))?;
+/// # for _ in 0..100 { leader.append_records(Epoch(3), [[1u8, 20, 0, 0]])?; }
+/// # leader.flush_blocking()?;
+/// # kraftlog::io::rt::block_on(follow(&log, Leader { node: NodeId(1), epoch: Epoch(3) }, &leader))?;
+/// # assert_eq!(log.durable_end(), leader.end_offset());
+/// # Ok(())
+/// # }
+/// ```
+///
+/// After `Gap`, `Overlap`, and `BadBatch`, fetch again. A correct node can also be refused because another
+/// task has just stored a newer epoch; ignore the late answer then.
 ///
 /// [`truncate_to`](Self::truncate_to) and [`truncate_to_end_offset`](Self::truncate_to_end_offset) do not know which leader has asked. Never give them the answer of
 /// an older one.
@@ -105,6 +184,18 @@ use std::sync::Arc;
 /// If your program also locks the file `.lock` itself, give [`DirLock::assume_held`](kraftlog_io::DirLock::assume_held) to [`MetadataDir::with_lock`], and keep your lock
 /// until `close` has returned. It must be an `fcntl` lock, as Java takes it: **`flock` and Rust's `File::lock` keep out neither Kafka nor kraftlog**. To have the lock
 /// before you open the log, take it with [`DirLock::acquire_new`](kraftlog_io::DirLock::acquire_new).
+///
+/// # Other appends
+///
+/// | method | use it when | it takes | if the queue is full |
+/// | --- | --- | --- | --- |
+/// | [`append_records_when_possible`](Self::append_records_when_possible) | you lead, and tasks may write faster than the disk | encoded records | the task waits |
+/// | [`append_records_after`](Self::append_records_after) | you lead, and no other task's records may come before yours | encoded records, and the end that you expect | the task waits |
+/// | [`try_append`](Self::try_append) | you lead, and have called [`reserve`](Self::reserve), to append under a lock of your own | one batch | it uses the permit |
+/// | [`append_and_wait`](Self::append_and_wait) | you lead, on a thread that may block until it is durable | one batch | the thread waits |
+/// | `append_and_wait_as_task` | you test `append_and_wait` on a simulated machine (feature `sim`) | one batch | the task waits |
+/// | [`append_leader_change`](Self::append_leader_change) | you begin an epoch without [`become_leader`](Self::become_leader), which calls it | the voters | it fails |
+/// | [`append_at`](Self::append_at) | you assign offsets and decide who leads yourself | one batch | it fails |
 #[derive(Clone)]
 pub struct MetadataLog {
     handle: Arc<Handle>,
