@@ -175,7 +175,8 @@ fn decide<R>(
 }
 
 /// Why a call of io_uring might end this process. A process cannot read its own filter, and the filter may forbid `prctl` too.
-fn seccomp_risk() -> Option<&'static str> {
+#[doc(hidden)] // For `kraftlog demo`, which tries `Uring` without being asked to.
+pub fn seccomp_risk() -> Option<&'static str> {
     if !uring::IS_BUILT {
         return None;
     }

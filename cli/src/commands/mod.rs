@@ -75,7 +75,8 @@ pub(crate) enum Command {
     Bench(bench::BenchArgs),
     /// Run a controller's storage in a temporary directory, kill it, recover it, and check the result.
     #[command(
-        after_help = "Then it shows a start without `format`, a large bootstrap, and the load of a checkpoint."
+        after_help = "Then it shows a start without `format`, a large bootstrap, the load of a checkpoint, and \
+                      appends through the portable back end and through io_uring."
     )]
     Demo(demo::DemoArgs),
     /// Print a script with which a shell completes commands and options.

@@ -8,7 +8,7 @@ const KAFKA_BATCH_BYTES_MAX: u64 = 8 * 1024 * 1024;
 
 #[test]
 fn all_checks_pass_with_every_back_end() {
-    for backend in ["portable", "uring", "auto"] {
+    for backend in ["portable", "uring", "auto", ""] {
         let place = Place::new("");
         let ran: Ran = place
             .command(&["demo", "--records", "5000", "--tasks", "16", "--output", "json"])
@@ -30,12 +30,18 @@ fn all_checks_pass_with_every_back_end() {
             names[..9],
             ["format", "open", "lead", "append", "freeze", "kill", "recover", "load", "close"]
         );
-        assert_eq!(names[9..], ["identity", "bootstrap", "image", "task"]);
+        assert_eq!(names[9..], ["identity", "bootstrap", "image", "task", "uring"]);
+        assert_eq!(report["steps"][12]["backend"], "portable", "{report}");
         assert!(report["steps"][12]["reason"].as_str().unwrap().contains("a task of the caller"), "{report}");
         assert!(report["steps"][5]["acknowledged"].as_u64().unwrap() >= 100, "{report}");
         assert_eq!(report["steps"][6]["missing"], 0, "{report}");
         assert_eq!(report["steps"][9]["clusterId"], report["steps"][0]["clusterId"], "{report}");
         assert_eq!(report["steps"][11]["users"], 12_000, "{report}");
+
+        let uring = &report["steps"][13];
+        let is_overridden = uring["reason"].as_str().unwrap().starts_with("KRAFTLOG_IO chooses");
+        assert_eq!(is_overridden, matches!(backend, "portable" | "auto"), "{backend}: {uring}");
+        assert_eq!(uring["records"], if uring["backend"].is_null() { 0 } else { 5000 }, "{uring}");
 
         let batches: Vec<u64> = serde_json::from_value(report["steps"][10]["batchBytes"].clone()).unwrap();
         assert!(batches.iter().sum::<u64>() > KAFKA_BATCH_BYTES_MAX, "{batches:?}");
@@ -61,6 +67,7 @@ fn a_named_directory_is_kept_and_one_with_files_is_refused() {
     let ran = place.run(&args);
     assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
     assert!(ran.out.ends_with("run `kraftlog dump here`.\n"), "{}", ran.out);
+    assert_eq!(ran.out.contains("debug build"), cfg!(debug_assertions), "{}", ran.out);
     assert!(place.path("here/__cluster_metadata-0/00000000000000000000.log").exists());
     assert!(left_overs(&place.path("here")).is_empty(), "the other nodes left files");
     let before = place.tree();

@@ -14,10 +14,10 @@ fn traced(backend: &str, options: &[&str]) -> Option<(Ran, String)> {
         return None;
     }
     let place = Place::new("");
-    let choice = if backend == "uring" {
-        kraftlog_io::BackendChoice::Uring
-    } else {
+    let choice = if backend == "portable" {
         kraftlog_io::BackendChoice::Portable
+    } else {
+        kraftlog_io::BackendChoice::Uring
     };
     if let Err(error) = kraftlog_io::BackendReport::expected(place.root.path(), choice) {
         kraftlog_not_run::not_run!("{error}");
@@ -37,7 +37,7 @@ fn traced(backend: &str, options: &[&str]) -> Option<(Ran, String)> {
 }
 
 #[test]
-fn with_uring_only_a_thread_that_blocks_for_its_append_makes_plain_calls() {
+fn with_uring_only_the_helper_of_a_task_makes_plain_calls() {
     let trace = format!("trace={FILE_CALLS},io_uring_setup");
     let Some((_, calls)) = traced("portable", &["-e", &trace]) else { return };
     for seen in ["the-node", ".log>", ".part>", ".tmp>"] {
@@ -50,20 +50,32 @@ fn with_uring_only_a_thread_that_blocks_for_its_append_makes_plain_calls() {
     // The command itself removes the temporary directory of the other nodes.
     let is_removal = |call: &str| call.contains("unlinkat(") && call.contains("kraftlog.tmp-");
     let of_nodes = calls.lines().filter(|call| call.contains("the-node") && !call.contains("/.lock"));
-    // In the last step, the lane has a helper for plain calls.
+    // In the last two steps, the lane has a helper for plain calls.
     let plain: Vec<&str> = of_nodes.filter(|call| !is_removal(call) && !call.contains("/as-task/")).collect();
-    // A client has the name of the program. Its append may have to replace the state file first.
-    let is_of_append = |call: &&str| {
-        call.contains("<kraftlog> ")
-            && [".log>", "index>", "kraftlog.state", "metadata-0>"].iter().any(|file| call.contains(file))
-    };
-    assert!(plain.iter().all(is_of_append), "{plain:#?}");
-    assert!(plain.iter().any(|call| call.contains("pwritev")), "no client has written its own append");
+    assert!(plain.is_empty(), "{plain:#?}");
 
-    // Two for each of two processes and of four opens, and one for each snapshot that is written or read: 15.
-    // The second cluster needs 8 more, and the last step 5.
+    // Two for each of two processes and of 13 starts, one for each of 14 snapshots that are written or read,
+    // and that of tokio-uring.
     let rings = calls.matches("io_uring_setup(").count();
-    assert!((1..=15 + 8 + 5).contains(&rings), "{rings} rings in two processes");
+    assert!((1..=2 * (2 + 13) + 14 + 1).contains(&rings), "{rings} rings in two processes");
+}
+
+/// The demo appended through a ring only with `KRAFTLOG_IO=uring`.
+#[test]
+fn without_a_choice_the_demo_appends_through_the_ring_of_its_runtime() {
+    let Some((demanded, _)) = traced("uring", &["-e", "trace=none"]) else { return };
+    if !demanded.out.contains("through the ring of its runtime")
+        || kraftlog_io::probe::seccomp_risk().is_some()
+    {
+        return kraftlog_not_run::not_run!("a task cannot use a ring here, or only on demand");
+    }
+
+    let Some((ran, calls)) = traced("", &["-e", "trace=io_uring_enter"]) else { return };
+    ran.expect(0, "back end: portable (a task").expect(0, "back end: uring (a task");
+
+    // The thread of the runtime has the name of the program. A group has at most one append of each task.
+    let submissions = calls.matches("<kraftlog> io_uring_enter(").count();
+    assert!(submissions >= 500 / 16, "{submissions} submissions for 500 appends of 16 tasks");
 }
 
 /// A read waited for ever after one submission had failed.

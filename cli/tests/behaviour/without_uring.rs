@@ -76,11 +76,11 @@ fn the_demo_works_with_every_obstacle_and_reports_the_reason_as_text_and_json() 
 
     for obstacle in Obstacle::ALL {
         let place = place();
-        let Some(text) = run(&place, obstacle, "auto", &DEMO) else { continue };
+        let Some(text) = run(&place, obstacle, "", &DEMO) else { continue };
         assert_eq!(text.code, 0, "{obstacle:?}: {}{}", text.out, text.err);
         let line = text.out.lines().find(|line| line.contains("back end")).unwrap();
         assert!(line.contains("portable ("), "{line}");
-        let json = run(&place, obstacle, "auto", &[&DEMO[..], &["--output", "json"]].concat()).unwrap();
+        let json = run(&place, obstacle, "", &[&DEMO[..], &["--output", "json"]].concat()).unwrap();
         assert_eq!(json.code, 0, "{obstacle:?}: {}{}", json.out, json.err);
         let report: serde_json::Value = serde_json::from_str(&json.out).unwrap();
         let open = &report["steps"][1];
@@ -90,6 +90,8 @@ fn the_demo_works_with_every_obstacle_and_reports_the_reason_as_text_and_json() 
         if obstacle != Obstacle::NoLockedMemory {
             assert!(reason.contains(NOT_TRIED), "{obstacle:?}: {reason}");
             assert_eq!(open["backend"], "portable");
+            assert!(text.out.contains("did not append through io_uring: a seccomp filter"), "{}", text.out);
+            assert_eq!(report["steps"][13]["records"], 0, "{report}");
         }
         println!("{obstacle:?}: {reason}");
     }

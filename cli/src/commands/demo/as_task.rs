@@ -1,94 +1,140 @@
-//! The step in which the clients and the log lane are tasks of one runtime: that of tokio-uring with `KRAFTLOG_IO=uring`, and otherwise
-//! plain tokio.
+//! The steps in which the clients and the log lane are tasks of one runtime. On plain tokio, they append
+//! through the portable back end, whatever `KRAFTLOG_IO` says. On tokio-uring, they append through its ring.
 
 use super::args::DemoArgs;
 use super::error::Result;
-use super::node::{self, NODE_ID};
-use super::report::{Figures, Report};
-use super::workload::{self, Ack, RECORDS_PER_APPEND};
-use kraftlog_core::{Epoch, MetadataDir, MetadataLog, Voter};
-use kraftlog_io::{BackendChoice, BackendReport, LocalExecutor, Rt};
+use super::node;
+use super::report::{Figures, Report, TaskFigures};
+use super::workload::{self, Appended, Load, RECORDS_PER_APPEND};
+use crate::base::exit::chain;
+use kraftlog_core::quorum::Member;
+use kraftlog_io::probe::{BACKEND_ENV, seccomp_risk};
+use kraftlog_io::{BackendChoice, BackendError, BackendReport, LocalExecutor};
 use std::path::Path;
 use tokio::task::{LocalSet, spawn_local};
 
-const EPOCH: Epoch = Epoch(1);
-/// The step stays short and small, whatever `--records` says.
+/// The steps stay short and small, whatever `--records` says.
 const APPENDS_MAX: u64 = 2000;
 
-struct Appended {
-    backend: BackendReport,
-    /// Sorted by offset.
-    acks: Vec<Ack>,
-    seconds: f64,
-    syncs: u64,
+enum Outcome {
+    Appended(BackendReport, Appended),
+    /// With the reason.
+    NoRing(String),
 }
 
-pub(crate) fn append(dir: &Path, args: &DemoArgs, machine: &dyn Rt, report: &mut Report<'_>) -> Result<()> {
-    let voter = node::format(dir, Vec::new(), machine)?.voter;
-    let Appended { backend, acks, seconds, syncs } =
-        on_runtime(async |executor| lead_and_append(&executor, dir, &voter, args).await)?;
-
-    let (log, _) = node::open(dir)?;
-    let missing = workload::missing(&log, &acks)?;
-    node::close(log)?;
-
-    let records = acks.len() as u64 * RECORDS_PER_APPEND;
-    report.step(
-        format!(
-            "{} async task(s) appended {records} records in {} batches to a log on the same thread: {:.0} records/s, {:.1} batches per sync; \
-             back end: {backend}",
-            args.tasks,
-            acks.len(),
-            records as f64 / seconds,
-            acks.len() as f64 / syncs.max(1) as f64,
-        ),
-        Figures::Task { backend: backend.backend, reason: backend.reason, records, seconds, syncs },
-        &[("every acknowledged append is there after a new open", missing == 0)],
-    )
+/// Appends to the formatted directory `dir` with plain system calls.
+pub(super) fn portable(dir: &Path, args: &DemoArgs, report: &mut Report<'_>) -> Result<()> {
+    let outcome = on_tokio(dir, args)?;
+    check_and_report(outcome, dir, args, Figures::Task, report)
 }
 
-fn on_runtime<T>(work: impl AsyncFnOnce(LocalExecutor) -> Result<T>) -> Result<T> {
-    #[cfg(all(target_os = "linux", target_env = "gnu", feature = "uring"))]
-    if BackendChoice::from_env_or(BackendChoice::Auto)? == BackendChoice::Uring {
-        let runtime = tokio_uring::Runtime::new(&tokio_uring::builder())?;
-        return runtime.block_on(async { work(LocalExecutor::tokio_uring()).await });
+/// Appends to the formatted directory `dir` through io_uring, or reports why that is not possible.
+pub(super) fn uring(dir: &Path, args: &DemoArgs, report: &mut Report<'_>) -> Result<()> {
+    let outcome = match why_no_ring(dir)? {
+        Some(reason) => Outcome::NoRing(reason),
+        None => on_tokio_uring(dir, args)?,
+    };
+    check_and_report(outcome, dir, args, Figures::Uring, report)
+}
+
+fn why_no_ring(dir: &Path) -> Result<Option<String>> {
+    // The variable overrides the choice of a program.
+    if BackendChoice::from_env_or(BackendChoice::Uring)? != BackendChoice::Uring {
+        return Ok(Some(format!("{BACKEND_ENV} chooses another back end; unset it to see both")));
     }
 
+    let is_demanded = BackendChoice::from_env_or(BackendChoice::Auto)? == BackendChoice::Uring;
+    if !is_demanded && let Some(risk) = seccomp_risk() {
+        return Ok(Some(format!("{risk}; set {BACKEND_ENV}=uring to try it anyway")));
+    }
+
+    match BackendReport::expected(dir, BackendChoice::Uring) {
+        Ok(_) => Ok(None),
+        Err(BackendError::Unsupported { reason }) => Ok(Some(chain(&reason))),
+        Err(error) => Err(error.into()),
+    }
+}
+
+fn on_tokio(dir: &Path, args: &DemoArgs) -> Result<Outcome> {
     let runtime = tokio::runtime::Builder::new_current_thread().build()?;
-    LocalSet::new().block_on(&runtime, async { work(LocalExecutor::new(spawn_local)).await })
+
+    LocalSet::new().block_on(&runtime, async {
+        lead_and_append(LocalExecutor::new(spawn_local), BackendChoice::Portable, dir, args).await
+    })
+}
+
+#[cfg(all(target_os = "linux", target_env = "gnu", feature = "uring"))]
+fn on_tokio_uring(dir: &Path, args: &DemoArgs) -> Result<Outcome> {
+    let runtime = match tokio_uring::Runtime::new(&tokio_uring::builder()) {
+        Ok(runtime) => runtime,
+        Err(error) => return Ok(Outcome::NoRing(format!("tokio-uring could not start: {error}"))),
+    };
+
+    runtime.block_on(async {
+        lead_and_append(LocalExecutor::tokio_uring(), BackendChoice::Uring, dir, args).await
+    })
+}
+
+#[cfg(not(all(target_os = "linux", target_env = "gnu", feature = "uring")))]
+fn on_tokio_uring(_dir: &Path, _args: &DemoArgs) -> Result<Outcome> {
+    Ok(Outcome::NoRing("this program was built without the feature `uring`".to_owned()))
 }
 
 async fn lead_and_append(
-    executor: &LocalExecutor,
+    executor: LocalExecutor,
+    choice: BackendChoice,
     dir: &Path,
-    voter: &Voter,
     args: &DemoArgs,
-) -> Result<Appended> {
-    let dir = MetadataDir::open_on(executor, dir, BackendChoice::Auto).await?;
-    let (log, opened) = MetadataLog::open(dir, node::log_config()).await?;
-    log.become_leader(EPOCH, voter, &[NODE_ID]).await?.durable().await?;
+) -> Result<Outcome> {
+    let member = Member::builder(node::controller_config(dir)?)
+        .executor(executor)
+        .backend(choice)
+        .log_options(node::set_log_options)
+        .start()
+        .await?;
+    let leadership = node::lead(&member).await?;
 
-    let (begun, syncs_before) = (log.rt().monotonic(), log.metrics().groups_committed());
-    let each = args.records.div_ceil(RECORDS_PER_APPEND).min(APPENDS_MAX).div_ceil(args.tasks);
-    let clients: Vec<_> = (0..args.tasks).map(|task| spawn_local(client(log.clone(), task, each))).collect();
-    let mut acks = Vec::new();
-    for client in clients {
-        acks.extend(client.await??);
-    }
-    let seconds = log.rt().monotonic().saturating_sub(begun).as_secs_f64();
-    let syncs = log.metrics().groups_committed() - syncs_before;
+    let appends = args.records.div_ceil(RECORDS_PER_APPEND).min(APPENDS_MAX);
+    let load = Load { tasks: args.tasks, appends };
+    let appended = workload::append(&member, &leadership, load, &|_| Ok(())).await?;
 
-    log.close().await?;
-    acks.sort_unstable();
-    Ok(Appended { backend: opened.backend, acks, seconds, syncs })
+    member.close().await?;
+    Ok(Outcome::Appended(member.open_report().backend.clone(), appended))
 }
 
-async fn client(log: MetadataLog, task: u64, appends: u64) -> Result<Vec<Ack>> {
-    let mut acks = Vec::new();
-    for number in 0..appends {
-        let records = workload::records(EPOCH.0, task, number)?;
-        let appended = log.append_records_when_possible(EPOCH, records).await?.durable().await?;
-        acks.push(Ack { offset: appended.first.0, epoch: EPOCH.0, task, number });
-    }
-    Ok(acks)
+/// This blocks, so the runtime must be gone.
+fn check_and_report(
+    outcome: Outcome,
+    dir: &Path,
+    args: &DemoArgs,
+    step: fn(TaskFigures) -> Figures,
+    report: &mut Report<'_>,
+) -> Result<()> {
+    let (backend, Appended { acks, took, syncs, .. }) = match outcome {
+        Outcome::Appended(backend, appended) => (backend, appended),
+        Outcome::NoRing(reason) => {
+            let text = format!("did not append through io_uring: {reason}");
+            let figures = TaskFigures { reason: Some(reason), ..TaskFigures::default() };
+            return report.step(text, step(figures), &[]);
+        }
+    };
+
+    let member = node::start_controller(dir)?;
+    let missing = workload::missing(&member, &acks)?;
+    node::close(member)?;
+
+    let records = acks.len() as u64 * RECORDS_PER_APPEND;
+    let seconds = took.as_secs_f64();
+    let text = format!(
+        "{} async task(s) appended {records} records in {} batches to a log on the same thread: {:.0} \
+         records/s, {:.1} batches per sync; back end: {backend}",
+        args.tasks,
+        acks.len(),
+        records as f64 / seconds,
+        acks.len() as f64 / syncs.max(1) as f64,
+    );
+    let figures =
+        TaskFigures { backend: Some(backend.backend), reason: backend.reason, records, seconds, syncs };
+
+    report.step(text, step(figures), &[("every acknowledged append is there after a new open", missing == 0)])
 }

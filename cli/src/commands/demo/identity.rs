@@ -3,7 +3,8 @@
 use super::error::Result;
 use super::node;
 use super::report::{Figures, Report};
-use kraftlog_core::node::{ControllerAnswer, LearnedClusterId, Node};
+use kraftlog_core::node::{ControllerAnswer, LearnedClusterId};
+use kraftlog_io::rt::block_on;
 use std::fs::{self, File};
 use std::io;
 use std::path::Path;
@@ -11,7 +12,7 @@ use std::path::Path;
 /// `dir` does not exist yet. The demo has no network, so it gives the broker the answer that the controller would send.
 pub(super) fn learn_cluster_id(dir: &Path, cluster_id: &str, report: &mut Report<'_>) -> Result<()> {
     let config = node::broker_config(dir)?;
-    let broker = Node::start_blocking(config.clone())?;
+    let broker = node::start(config.clone())?;
     let id_at_start = broker.cluster_id().get();
 
     // A reader that has the file open would see each write to it, but does not see a rename.
@@ -20,12 +21,14 @@ pub(super) fn learn_cluster_id(dir: &Path, cluster_id: &str, report: &mut Report
     let old_file = File::open(&path)?;
 
     let answer = ControllerAnswer { controller: node::ADDRESS.to_owned(), cluster_id: cluster_id.to_owned() };
-    broker.learn_cluster_id_blocking(&LearnedClusterId::Answers(vec![answer]))?;
+    block_on(broker.learn_cluster_id(&LearnedClusterId::Answers(vec![answer])))?;
     let is_swapped =
         io::read_to_string(old_file)? == old_text && fs::read_to_string(&path)?.contains(cluster_id);
 
-    drop(broker);
-    let id_after_restart = Node::start_blocking(config)?.cluster_id().get();
+    node::close(broker)?;
+    let broker = node::start(config)?;
+    let id_after_restart = broker.cluster_id().get();
+    node::close(broker)?;
 
     report.step(
         format!(

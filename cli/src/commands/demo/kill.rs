@@ -6,8 +6,10 @@
 
 use super::error::Result;
 use super::node;
-use super::workload::{self, Ack};
-use kraftlog_core::{Epoch, Voter};
+use super::workload::{self, Ack, Load};
+use kraftlog_codecs::uuid::Uuid;
+use kraftlog_core::Epoch;
+use kraftlog_io::rt::block_on;
 use std::io::{BufRead, BufReader, Write};
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
@@ -20,7 +22,7 @@ const SIGKILL: i32 = 9;
 pub(super) fn run_and_kill(
     dir: &Path,
     epoch: Epoch,
-    voter: &Voter,
+    directory_id: Uuid,
     tasks: u64,
     acks_before_kill: usize,
 ) -> Result<Vec<Ack>> {
@@ -28,7 +30,7 @@ pub(super) fn run_and_kill(
         .arg("demo-child")
         .arg(format!("--epoch={epoch}"))
         .arg(format!("--tasks={tasks}"))
-        .arg(format!("--directory-id={}", voter.directory_id))
+        .arg(format!("--directory-id={directory_id}"))
         .arg("--dir")
         .arg(dir)
         .stdin(Stdio::null())
@@ -70,15 +72,20 @@ fn parse(line: &str) -> Option<Ack> {
 }
 
 /// The code of the child: appends until it is killed.
-pub(crate) fn append_until_killed(dir: &Path, epoch: Epoch, voter: &Voter, tasks: u64) -> Result<()> {
-    let (log, _) = node::open(dir)?;
-    node::lead(&log, epoch, voter)?;
-    workload::append(&log, epoch, tasks, |_| u64::MAX, &|ack| {
+pub(crate) fn append_until_killed(dir: &Path, epoch: Epoch, directory_id: Uuid, tasks: u64) -> Result<()> {
+    let member = node::start_controller(dir)?;
+    if member.key().directory_id != directory_id || member.election().epoch >= epoch {
+        return Err(format!("{} is not as the demo has left it", dir.display()).into());
+    }
+
+    let leadership = block_on(node::lead(&member))?;
+    block_on(workload::append(&member, &leadership, Load { tasks, appends: u64::MAX }, &|ack| {
         let line = format!("{} {} {} {}.\n", ack.offset, ack.epoch, ack.task, ack.number);
         let mut out = std::io::stdout().lock();
         // One write per line: a pipe does not split a write that is this short.
-        out.write_all(line.as_bytes()).and_then(|()| out.flush()).is_ok()
-    })?;
+        out.write_all(line.as_bytes())?;
+        Ok(out.flush()?)
+    }))?;
     Err("this process was not killed".into())
 }
 

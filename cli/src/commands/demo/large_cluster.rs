@@ -7,13 +7,12 @@ use crate::base::clock::latency;
 use indicatif::HumanBytes;
 use kraftlog_codecs::batch::BATCH_BYTES_MAX;
 use kraftlog_codecs::metadata::MetadataRecord;
-use kraftlog_core::loader::Loader;
-use kraftlog_core::{Epoch, MetadataLog, Offset};
+use kraftlog_core::Offset;
+use kraftlog_core::quorum::Member;
 use kraftlog_io::Rt;
 use kraftlog_io::rt::block_on;
 use std::path::Path;
 
-const EPOCH: Epoch = Epoch(1);
 const USERS: usize = 12_000;
 /// With long names, fewer users fill a batch, and the demo stays short.
 const USER_NAME_BYTES: usize = 700;
@@ -22,6 +21,8 @@ const _: () = assert!(USERS * USER_NAME_BYTES > BATCH_BYTES_MAX);
 /// What was read back from the log.
 #[derive(Default)]
 struct Written {
+    /// The offset after the control records with which the epoch begins.
+    first: Offset,
     batch_bytes: Vec<usize>,
     users: usize,
     transaction_begins: Vec<Offset>,
@@ -29,21 +30,21 @@ struct Written {
 }
 
 /// Formats `dir`, and writes the bootstrap records as its first leader.
-pub(super) fn bootstrap(dir: &Path, machine: &dyn Rt, report: &mut Report<'_>) -> Result<MetadataLog> {
-    let formatted = node::format(dir, (0..USERS).map(scram_user).collect(), machine)?;
-    let (log, _) = node::open(dir)?;
-    node::lead(&log, EPOCH, &formatted.voter)?;
+pub(super) fn bootstrap(dir: &Path, machine: &dyn Rt, report: &mut Report<'_>) -> Result<Member> {
+    node::format(dir, (0..USERS).map(scram_user).collect(), machine)?;
+    let member = node::start_controller(dir)?;
+    let leadership = block_on(member.lead_alone())?;
 
-    let first = log.end_offset();
     let begun = machine.monotonic();
-    node::bootstrap(&log, EPOCH, dir)?;
+    block_on(leadership.activate())?;
     let took = machine.monotonic().saturating_sub(begun);
 
-    let written = read_back(&log, first)?;
+    let written = read_back(&member)?;
+    let ends = member.ends();
     let bytes: usize = written.batch_bytes.iter().sum();
     let batches_fit = written.batch_bytes.iter().all(|bytes| *bytes <= BATCH_BYTES_MAX);
     let is_one_transaction =
-        written.transaction_begins == [first] && written.transaction_ends == [log.end_offset() - 1];
+        written.transaction_begins == [written.first] && written.transaction_ends == [ends.end - 1];
 
     report.step(
         format!(
@@ -57,32 +58,30 @@ pub(super) fn bootstrap(dir: &Path, machine: &dyn Rt, report: &mut Report<'_>) -
         &[
             ("the records are larger than 8 MiB, and each batch is within that limit", bytes > BATCH_BYTES_MAX && batches_fit),
             ("the first record begins the transaction, and the last one ends it", is_one_transaction),
-            ("every user is durable", written.users == USERS && log.durable_end() == log.end_offset()),
+            ("every user is durable", written.users == USERS && ends.durable_end == ends.end),
         ],
     )?;
-    Ok(log)
+    Ok(member)
 }
 
-/// Writes a checkpoint at the end of `log`, and loads it after a restart.
-pub(super) fn load_checkpoint(log: MetadataLog, dir: &Path, report: &mut Report<'_>) -> Result<()> {
-    let end = log.high_watermark();
-    let loader = Loader::start_without_node(&log)?;
-    let from_log = block_on(loader.wait_for(end))?;
-    let checkpoint = block_on(loader.write_snapshot())?;
-    drop(loader);
-    node::close(log)?;
+/// Writes a checkpoint at the end of the log, and loads it after a restart.
+pub(super) fn load_checkpoint(member: Member, machine: &dyn Rt, report: &mut Report<'_>) -> Result<()> {
+    let config = member.config().clone();
+    let end = member.ends().high_watermark;
+    let from_log = block_on(member.loader().wait_for(end))?;
+    let checkpoint = block_on(member.loader().write_snapshot())?;
+    node::close(member)?;
 
-    let (log, _) = node::open(dir)?;
-    let begun = log.rt().monotonic();
-    let loader = Loader::start_without_node(&log)?;
-    let image = block_on(loader.wait_for(end))?;
-    let took = log.rt().monotonic().saturating_sub(begun);
+    // The loader begins at the end of the start.
+    let member = node::start(config)?;
+    let begun = machine.monotonic();
+    let image = block_on(member.loader().wait_for(end))?;
+    let took = machine.monotonic().saturating_sub(begun);
 
     let is_from_checkpoint =
-        loader.loaded_snapshot() == Some(checkpoint.id) && checkpoint.id.end_offset == end;
+        member.loader().loaded_snapshot() == Some(checkpoint.id) && checkpoint.id.end_offset == end;
     let users = image.scram_credentials().len();
-    drop(loader);
-    node::close(log)?;
+    node::close(member)?;
 
     report.step(
         format!(
@@ -105,10 +104,16 @@ fn scram_user(number: usize) -> String {
     format!("SCRAM-SHA-256=[name={number:0USER_NAME_BYTES$},{secret},iterations=4096]")
 }
 
-fn read_back(log: &MetadataLog, first: Offset) -> Result<Written> {
+fn read_back(member: &Member) -> Result<Written> {
     let mut written = Written::default();
 
-    node::for_each_batch(log, first, |batch| {
+    node::for_each_batch(member, |batch| {
+        let header = batch.header();
+        if header.is_control() {
+            written.first = Offset(header.base_offset + i64::from(header.records_count));
+            return Ok(());
+        }
+
         written.batch_bytes.push(batch.bytes().len());
         for record in batch.records()? {
             let record = record?;

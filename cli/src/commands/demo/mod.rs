@@ -1,8 +1,9 @@
 //! `demo`: runs the storage of one controller from `format` to a recovery after SIGKILL. Then it shows a start without a
-//! format, a large bootstrap, the load of a checkpoint, and appends on the caller's runtime.
+//! format, a large bootstrap, the load of a checkpoint, and appends through each back end.
 //!
 //! Every step checks its result and is printed when it ends; `--output json` prints one object at the
-//! end instead. The exit status is 0 only if every check passed. The steps are in `steps`, and the last four in `identity`, `large_cluster`, and `as_task`.
+//! end instead. The exit status is 0 only if every check passed. The steps are in `steps`, and those of the
+//! other nodes in `identity`, `large_cluster`, and `as_task`.
 
 mod args;
 mod as_task;
@@ -20,7 +21,7 @@ pub(crate) use args::{DemoArgs, DemoChildArgs};
 use crate::base::exit::{Exit, Failure, chain, next_step};
 use crate::base::output::Output;
 use crate::base::temporary_dir::TemporaryDir;
-use kraftlog_core::{DirError, Epoch, OpenError, Voter};
+use kraftlog_core::{EngineError, Epoch};
 use report::{Report, StepView};
 use serde::Serialize;
 use std::error::Error;
@@ -78,6 +79,11 @@ pub(crate) fn run(args: &DemoArgs, out: &mut Output) -> Result<Exit, Failure> {
     if failed > 0 {
         return Err(Failure::new(Exit::FINDINGS, "ChecksFailed", format!("{failed} check(s) failed")));
     }
+    if cfg!(debug_assertions) {
+        out.line(
+            "This is a debug build, so these figures show no real speed. Build with --release for that.",
+        )?;
+    }
     out.line("")?;
     out.line("All checks passed.")?;
     if args.dir.is_some() {
@@ -91,27 +97,11 @@ pub(crate) fn run(args: &DemoArgs, out: &mut Output) -> Result<Exit, Failure> {
 
 /// The child process that is killed; see `demo/kill.rs`.
 pub(crate) fn run_child(args: &DemoChildArgs) -> Result<Exit, Failure> {
-    let voter = voter_of(args)?;
-    match kill::append_until_killed(&args.dir, Epoch(args.epoch), &voter, args.tasks) {
+    let directory_id = args.directory_id.parse().map_err(Failure::usage)?;
+    match kill::append_until_killed(&args.dir, Epoch(args.epoch), directory_id, args.tasks) {
         Ok(()) => Ok(Exit::SOUND),
         Err(error) => Err(Failure::new(exit_of(&*error), "DemoFailed", chain(&*error))),
     }
-}
-
-fn voter_of(args: &DemoChildArgs) -> Result<Voter, Failure> {
-    let directory_id = args.directory_id.parse().map_err(Failure::usage)?;
-    Ok(Voter {
-        id: 1,
-        directory_id,
-        endpoints: vec![kraftlog_core::Endpoint {
-            name: "CONTROLLER".to_owned(),
-            host: "localhost".to_owned(),
-            port: 9093,
-            ..kraftlog_core::Endpoint::default()
-        }],
-        kraft_version_max: 1,
-        ..Voter::default()
-    })
 }
 
 /// Creates the directory if it is missing, and returns whether it did. Refuses one that is not empty.
@@ -139,14 +129,9 @@ fn use_empty_dir(dir: &Path) -> Result<bool, Failure> {
 /// 4 if a node uses the directory, 5 if the engine refuses it, 3 for every other error.
 fn exit_of(error: &(dyn Error + 'static)) -> Exit {
     use kraftlog_core::ErrorKind as Kind;
-    let kind = match (error.downcast_ref::<DirError>(), error.downcast_ref::<OpenError>()) {
-        (Some(error), _) => error.kind(),
-        (_, Some(error)) => error.kind(),
-        _ => return Exit::IO,
-    };
-    match kind {
-        Kind::Locked => Exit::LOCKED,
-        Kind::Refused | Kind::Corrupt => Exit::REFUSED,
+    match error.downcast_ref().map(EngineError::kind) {
+        Some(Kind::Locked) => Exit::LOCKED,
+        Some(Kind::Refused | Kind::Corrupt) => Exit::REFUSED,
         _ => Exit::IO,
     }
 }

@@ -1,24 +1,22 @@
-//! The nodes of the demo: their configuration, and how a controller formats, opens, leads, reads, and closes.
+//! The nodes of the demo: their configuration, and how a controller formats, starts, leads, reads, and closes.
 
 use super::error::Result;
 use kraftlog_codecs::batch::{Batch, Batches};
 use kraftlog_codecs::properties::Properties;
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_core::bootstrap::ReplayedState;
 use kraftlog_core::format::{FormatRequest, QuorumArgument, format_blocking};
 use kraftlog_core::node::NodeConfig;
-use kraftlog_core::{
-    Epoch, Isolation, LogConfig, MetadataDir, MetadataLog, NodeId, Offset, OpenReport, Voter,
-};
-use kraftlog_io::{BackendChoice, Rt};
+use kraftlog_core::quorum::{Leadership, Member};
+use kraftlog_core::{Isolation, LogConfig};
+use kraftlog_io::Rt;
+use kraftlog_io::rt::block_on;
 use std::path::Path;
 
-pub(crate) const NODE_ID: NodeId = NodeId(1);
 /// The address of the controller. Nothing listens there.
 pub(crate) const ADDRESS: &str = "localhost:9093";
 const READ_BYTES: usize = 4 << 20;
 
-fn controller_config(dir: &Path) -> Result<NodeConfig> {
+pub(crate) fn controller_config(dir: &Path) -> Result<NodeConfig> {
     let listener = format!("CONTROLLER://{ADDRESS}");
     config(dir, &[("process.roles", "controller"), ("node.id", "1"), ("listeners", &listener)])
 }
@@ -42,8 +40,7 @@ fn config(dir: &Path, of_role: &[(&str, &str)]) -> Result<NodeConfig> {
 /// The result of [`format`].
 pub(crate) struct Formatted {
     pub(crate) cluster_id: String,
-    /// The node as an entry of the voter set.
-    pub(crate) voter: Voter,
+    pub(crate) directory_id: Uuid,
     pub(crate) metadata_version: String,
 }
 
@@ -54,56 +51,58 @@ pub(crate) fn format(dir: &Path, scram_users: Vec<String>, rt: &dyn Rt) -> Resul
     request.quorum = QuorumArgument::Standalone;
     request.scram = scram_users;
     let plan = format_blocking(&request)?;
-    let voter = plan.voters().and_then(|voters| voters.voters.first()).cloned();
+    let voter = plan.voters().and_then(|voters| voters.voters.first());
     Ok(Formatted {
         cluster_id,
-        voter: voter.ok_or("the plan has no voter")?,
+        directory_id: voter.ok_or("the plan has no voter")?.directory_id,
         metadata_version: plan.metadata_version().to_string(),
     })
 }
 
-/// Opens the log, and recovers it if it was not closed.
-pub(crate) fn open(dir: &Path) -> Result<(MetadataLog, OpenReport)> {
-    let choice = BackendChoice::from_env_or(BackendChoice::Auto)?;
-    let dir = MetadataDir::open_blocking(dir, choice)?;
-    Ok(MetadataLog::open_blocking(dir, log_config())?)
+/// Starts a node, and recovers its log if it was not closed.
+pub(crate) fn start(config: NodeConfig) -> Result<Member> {
+    Ok(block_on(Member::builder(config).log_options(set_log_options).start())?)
 }
 
-pub(crate) fn log_config() -> LogConfig {
-    let mut config = LogConfig::default();
-    config.node_id = Some(NODE_ID);
+pub(crate) fn start_controller(dir: &Path) -> Result<Member> {
+    start(controller_config(dir)?)
+}
+
+pub(crate) fn set_log_options(options: &mut LogConfig) {
     // A real node keeps space for later appends. The demo must also run in a small /tmp.
-    config.disk_free_bytes_min = 0;
-    config
+    options.disk_free_bytes_min = 0;
+
+    // The checks read the whole log, and expect only the snapshots that the demo has asked for.
+    options.snapshot_every_bytes = u64::MAX;
+    options.snapshot_every_ms = 0;
+    options.retention_bytes = None;
 }
 
-/// Closes the log, so that another process can open the directory. Returns whether the close was clean.
-pub(crate) fn close(log: MetadataLog) -> Result<bool> {
-    Ok(log.close_blocking()?.clean)
+/// Closes the node, so that another process can use the directory.
+pub(crate) fn close(member: Member) -> Result<()> {
+    Ok(block_on(member.close())?)
 }
 
-/// Becomes leader of `epoch`. The vote, the epoch, and the leader change are durable on return.
-pub(crate) fn lead(log: &MetadataLog, epoch: Epoch, voter: &Voter) -> Result<()> {
-    let change = log.become_leader_blocking(epoch, voter, &[NODE_ID])?.durable_blocking()?;
-    log.update_high_watermark(change.end());
-    Ok(())
+/// As [`close`]. Returns whether the close was clean, which only the log itself reports.
+pub(crate) fn close_and_check(member: Member) -> Result<bool> {
+    let report = member.unchecked_log().clone().close_blocking()?;
+
+    // This releases the directory. Its error only says that the log is closed already.
+    let _ = close(member);
+    Ok(report.clean)
 }
 
-/// Writes the bootstrap records of a new cluster. Returns the message about them.
-pub(crate) fn bootstrap(log: &MetadataLog, epoch: Epoch, dir: &Path) -> Result<String> {
-    let min_insync_replicas = controller_config(dir)?.min_insync_replicas();
-    let activated = log.activate_blocking(epoch, &ReplayedState::new(), min_insync_replicas)?;
-    log.update_high_watermark(activated.end_offset);
-    Ok(activated.message)
+/// Becomes the active leader of the next epoch. A new cluster gets its bootstrap records.
+pub(crate) async fn lead(member: &Member) -> Result<Leadership> {
+    let leadership = member.lead_alone().await?;
+    leadership.activate().await?;
+    Ok(leadership)
 }
 
-/// Reads the log from `first` to its end.
-pub(crate) fn for_each_batch(
-    log: &MetadataLog,
-    first: Offset,
-    mut visit: impl FnMut(Batch<'_>) -> Result<()>,
-) -> Result<()> {
-    let mut next = first;
+/// Reads the whole log. A subscription would show neither the batches nor what is not yet committed.
+pub(crate) fn for_each_batch(member: &Member, mut visit: impl FnMut(Batch<'_>) -> Result<()>) -> Result<()> {
+    let log = member.unchecked_log();
+    let mut next = log.start_offset();
     while next < log.end_offset() {
         let fetched = log.read_blocking(next, Isolation::Uncommitted, READ_BYTES)?;
         for (_, batch) in Batches::new(&fetched.bytes) {

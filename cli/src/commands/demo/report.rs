@@ -85,13 +85,19 @@ pub(crate) enum Figures {
         users: usize,
         ms: f64,
     },
-    Task {
-        backend: &'static str,
-        reason: Option<String>,
-        records: u64,
-        seconds: f64,
-        syncs: u64,
-    },
+    Task(TaskFigures),
+    Uring(TaskFigures),
+}
+
+/// The appends through one back end.
+#[derive(Default, Serialize)]
+pub(crate) struct TaskFigures {
+    /// `None` if the step could not append.
+    pub(crate) backend: Option<&'static str>,
+    pub(crate) reason: Option<String>,
+    pub(crate) records: u64,
+    pub(crate) seconds: f64,
+    pub(crate) syncs: u64,
 }
 
 #[derive(Serialize)]

@@ -1,4 +1,4 @@
-//! The steps of the demo: the storage of one controller from `format` to the last restart, and then those of three other nodes.
+//! The steps of the demo: the storage of one controller from `format` to the last restart, and then those of other nodes.
 //!
 //! Each step does one thing, checks the result, and reports it.
 
@@ -6,21 +6,21 @@ use super::args::DemoArgs;
 use super::error::Result;
 use super::node::Formatted;
 use super::report::{Figures, Report};
-use super::workload::{self, Ack, Appended, RECORDS_PER_APPEND};
+use super::workload::{self, Ack, Appended, Load, RECORDS_PER_APPEND};
 use super::{as_task, identity, kill, large_cluster, node};
 use crate::base::clock::{latency, per_mille};
 use crate::base::output::say;
 use crate::base::temporary_dir::TemporaryDir;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use kraftlog_core::loader::Loader;
-use kraftlog_core::{Epoch, MetadataLog, SnapshotId, Voter};
+use kraftlog_core::quorum::{Leadership, Member};
+use kraftlog_core::{Epoch, SnapshotId};
 use kraftlog_io::rt::block_on;
 use kraftlog_io::{BackendChoice, Rt, ThreadRt};
 use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
-/// The epoch of this process, of the child process that is killed, and of this process again.
-const EPOCHS: [Epoch; 3] = [Epoch(1), Epoch(2), Epoch(3)];
+/// The epoch of the child process that is killed. This process leads before and after it.
+const CHILD_EPOCH: Epoch = Epoch(2);
 
 struct Steps<'a, 'o> {
     args: &'a DemoArgs,
@@ -36,31 +36,35 @@ struct Steps<'a, 'o> {
 pub(crate) fn run(args: &DemoArgs, dir: &Path, report: &mut Report<'_>) -> Result<()> {
     let (machine, _) = ThreadRt::open(dir, BackendChoice::Portable)?;
     let mut steps = Steps { args, dir, machine, report };
-    let Formatted { voter, cluster_id, .. } = steps.format()?;
-    let log = steps.open()?;
-    steps.lead(&log, &voter)?;
-    let mut acks = steps.append(&log)?;
-    let snapshot = steps.freeze(&log, &acks)?;
-    acks.extend(steps.kill(log, &voter, &acks)?);
-    let log = steps.recover(&acks)?;
-    steps.load(&log, &voter, snapshot, &acks)?;
-    steps.close(log)?;
+
+    let Formatted { cluster_id, .. } = steps.format()?;
+    let member = steps.open()?;
+    let leadership = steps.lead(&member)?;
+    let mut acks = steps.append(&member, leadership)?;
+    let snapshot = steps.freeze(&member, &acks)?;
+
+    acks.extend(steps.kill(member, &acks)?);
+    steps.recover(&acks)?;
+    let member = steps.load(snapshot, &acks)?;
+    steps.close(member)?;
 
     // The other nodes use the same disk. Their files are removed, because Kafka refuses a log directory with foreign folders.
     let others = TemporaryDir::create_in(dir)?;
     identity::learn_cluster_id(&others.path().join("broker"), &cluster_id, steps.report)?;
 
     let large = others.path().join("controller");
-    let log = large_cluster::bootstrap(&large, &*steps.machine, steps.report)?;
-    large_cluster::load_checkpoint(log, &large, steps.report)?;
+    let member = large_cluster::bootstrap(&large, &*steps.machine, steps.report)?;
+    large_cluster::load_checkpoint(member, &*steps.machine, steps.report)?;
 
-    as_task::append(&others.path().join("as-task"), args, &*steps.machine, steps.report)
+    let as_task = others.path().join("as-task");
+    node::format(&as_task, Vec::new(), &*steps.machine)?;
+    as_task::portable(&as_task, args, steps.report)?;
+    as_task::uring(&as_task, args, steps.report)
 }
 
 impl Steps<'_, '_> {
     fn format(&mut self) -> Result<Formatted> {
         let formatted = node::format(self.dir, Vec::new(), &*self.machine)?;
-        let voter = &formatted.voter;
 
         self.report.step(
             format!(
@@ -71,41 +75,39 @@ impl Steps<'_, '_> {
             ),
             Figures::Format {
                 cluster_id: formatted.cluster_id.clone(),
-                directory_id: voter.directory_id.to_string(),
+                directory_id: formatted.directory_id.to_string(),
             },
             &[("meta.properties exists", self.dir.join("meta.properties").is_file())],
         )?;
         Ok(formatted)
     }
 
-    fn open(&mut self) -> Result<MetadataLog> {
-        let (log, report) = node::open(self.dir)?;
+    fn open(&mut self) -> Result<Member> {
+        let member = node::start_controller(self.dir)?;
+        let report = member.open_report();
         self.report.step(
             format!("opened the metadata log with the {} back end", report.backend),
-            Figures::Open { backend: report.backend.backend, reason: report.backend.reason },
-            &[("the log is empty", log.end_offset().0 == 0)],
+            Figures::Open { backend: report.backend.backend, reason: report.backend.reason.clone() },
+            &[("the log is empty", member.ends().end.0 == 0)],
         )?;
-        Ok(log)
+        Ok(member)
     }
 
-    fn lead(&mut self, log: &MetadataLog, voter: &Voter) -> Result<()> {
-        let epoch = EPOCHS[0];
-        node::lead(log, epoch, voter)?;
-        let message = node::bootstrap(log, epoch, self.dir)?;
+    fn lead(&mut self, member: &Member) -> Result<Leadership> {
+        let leadership = block_on(node::lead(member))?;
+        let epoch = leadership.epoch();
+        let ends = member.ends();
+
         self.report.step(
-            format!(
-                "became leader of epoch {epoch} and wrote the leader change and the bootstrap records ({message})"
-            ),
-            Figures::Lead { epoch: epoch.0, end_offset: log.end_offset().0 },
-            &[("both are durable", log.durable_end() == log.end_offset() && log.end_offset().0 > 1)],
-        )
+            format!("became leader of epoch {epoch} and wrote the leader change and the bootstrap records"),
+            Figures::Lead { epoch: epoch.0, end_offset: ends.end.0 },
+            &[("both are durable", ends.durable_end == ends.end && ends.end.0 > 1)],
+        )?;
+        Ok(leadership)
     }
 
-    fn append(&mut self, log: &MetadataLog) -> Result<Vec<Ack>> {
-        let done = append_all(self.args, log, EPOCHS[0])?;
-        let metrics = log.metrics();
-        let groups = metrics.groups_committed();
-        let batches = metrics.batches_appended();
+    fn append(&mut self, member: &Member, leadership: Leadership) -> Result<Vec<Ack>> {
+        let done = append_all(self.args, member, &leadership)?;
         let seconds = done.took.as_secs_f64();
         let records = done.acks.len() as u64 * RECORDS_PER_APPEND;
         let median = per_mille(&done.waits, 500);
@@ -118,7 +120,7 @@ impl Steps<'_, '_> {
                 self.args.tasks,
                 done.acks.len(),
                 records as f64 / seconds,
-                batches as f64 / groups.max(1) as f64,
+                done.acks.len() as f64 / done.syncs.max(1) as f64,
                 latency(median),
                 latency(slow),
             ),
@@ -127,22 +129,22 @@ impl Steps<'_, '_> {
                 records,
                 batches: done.acks.len(),
                 seconds,
-                syncs: groups,
+                syncs: done.syncs,
                 append_median_ms: median.as_secs_f64() * 1e3,
                 append_99_ms: slow.as_secs_f64() * 1e3,
             },
             &[
                 ("every append was acknowledged once, with its own offset", distinct(&done.acks)),
-                ("every acknowledged append is durable", below(&done.acks, log.durable_end().0)),
+                ("every acknowledged append is durable", below(&done.acks, member.ends().durable_end.0)),
             ],
         )?;
         Ok(done.acks)
     }
 
-    fn freeze(&mut self, log: &MetadataLog, acks: &[Ack]) -> Result<SnapshotId> {
+    fn freeze(&mut self, member: &Member, acks: &[Ack]) -> Result<SnapshotId> {
         let begun = self.machine.monotonic();
-        let loader = Loader::start_without_node(log)?;
-        let image = block_on(loader.wait_for(log.high_watermark()))?;
+        let loader = member.loader();
+        let image = block_on(loader.wait_for(member.ends().high_watermark))?;
         let topics = image.topics().len();
         let partitions = image.topics().partition_count();
         let frozen = block_on(loader.write_snapshot())?;
@@ -167,15 +169,17 @@ impl Steps<'_, '_> {
         Ok(frozen.id)
     }
 
-    fn kill(&mut self, log: MetadataLog, voter: &Voter, acks: &[Ack]) -> Result<Vec<Ack>> {
-        let clean = node::close(log)?;
+    fn kill(&mut self, member: Member, acks: &[Ack]) -> Result<Vec<Ack>> {
+        let directory_id = member.key().directory_id;
+        let clean = node::close_and_check(member)?;
         let acks_before_kill = acks_before_kill(acks.len());
-        let killed = kill::run_and_kill(self.dir, EPOCHS[1], voter, self.args.tasks, acks_before_kill)?;
+        let killed =
+            kill::run_and_kill(self.dir, CHILD_EPOCH, directory_id, self.args.tasks, acks_before_kill)?;
         self.report.step(
             format!(
                 "closed the log; a child process opened it, became leader of epoch {}, and was killed with \
                  SIGKILL during its appends, after {} acknowledgements",
-                EPOCHS[1],
+                CHILD_EPOCH,
                 killed.len()
             ),
             Figures::Kill { acknowledged: killed.len(), closed_clean: clean },
@@ -184,12 +188,13 @@ impl Steps<'_, '_> {
         Ok(killed)
     }
 
-    fn recover(&mut self, acks: &[Ack]) -> Result<MetadataLog> {
+    fn recover(&mut self, acks: &[Ack]) -> Result<()> {
         let begun = self.machine.monotonic();
-        let (log, report) = node::open(self.dir)?;
+        let member = node::start_controller(self.dir)?;
+        let report = member.open_report();
         let took = self.machine.monotonic().saturating_sub(begun);
         let torn = report.torn_tail.as_ref().map_or(0, |tail| tail.bytes);
-        let missing = workload::missing(&log, acks)?;
+        let missing = workload::missing(&member, acks)?;
 
         self.report.step(
             format!(
@@ -206,22 +211,24 @@ impl Steps<'_, '_> {
                 missing,
                 torn_bytes: torn,
                 rewritten_bytes: report.rewritten_bytes,
-                end_offset: log.end_offset().0,
+                end_offset: member.ends().end.0,
             },
             &[
                 ("no acknowledged append is missing", missing == 0),
-                ("the last epoch is that of the child process", log.last_epoch() == EPOCHS[1]),
+                ("the last epoch is that of the child process", report.last_epoch == CHILD_EPOCH),
             ],
         )?;
-        Ok(log)
+        node::close(member)
     }
 
-    fn load(&mut self, log: &MetadataLog, voter: &Voter, snapshot: SnapshotId, acks: &[Ack]) -> Result<()> {
-        node::lead(log, EPOCHS[2], voter)?;
-
+    fn load(&mut self, snapshot: SnapshotId, acks: &[Ack]) -> Result<Member> {
+        // A loader begins at the end of a start, so only a new start shows how long it needs.
+        let member = node::start_controller(self.dir)?;
         let begun = self.machine.monotonic();
-        let loader = Loader::start_without_node(log)?;
-        let image = block_on(loader.wait_for(log.high_watermark()))?;
+        let leadership = block_on(node::lead(&member))?;
+
+        let loader = member.loader();
+        let image = loader.image();
         let topics = image.topics().len();
         let partitions = image.topics().partition_count();
         let took = self.machine.monotonic().saturating_sub(begun);
@@ -229,7 +236,7 @@ impl Steps<'_, '_> {
         self.report.step(
             format!(
                 "became leader of epoch {} and loaded the snapshot and the log: {} topics, {} partitions in {}",
-                EPOCHS[2],
+                leadership.epoch(),
                 topics,
                 partitions,
                 latency(took)
@@ -240,39 +247,32 @@ impl Steps<'_, '_> {
                 ("every acknowledged topic is there", topics >= acks.len()),
                 ("every topic has its eight partitions", partitions == topics * 8),
             ],
-        )
+        )?;
+        Ok(member)
     }
 
-    fn close(&mut self, log: MetadataLog) -> Result<()> {
-        let end = log.end_offset();
-        node::close(log)?;
-        let (log, report) = node::open(self.dir)?;
+    fn close(&mut self, member: Member) -> Result<()> {
+        let end = member.ends().end;
+        node::close(member)?;
+        let member = node::start_controller(self.dir)?;
+        let report = member.open_report();
         self.report.step(
             format!("closed the log and opened it once more; this read only {} batch(es)", report.batches),
-            Figures::Close { batches_read: report.batches, end_offset: log.end_offset().0 },
-            &[("the log end offset is unchanged", log.end_offset() == end)],
+            Figures::Close { batches_read: report.batches, end_offset: member.ends().end.0 },
+            &[("the log end offset is unchanged", member.ends().end == end)],
         )?;
-        node::close(log)?;
-        Ok(())
+        node::close(member)
     }
 }
 
-fn append_all(args: &DemoArgs, log: &MetadataLog, epoch: Epoch) -> Result<Appended> {
-    let appends = args.records.div_ceil(RECORDS_PER_APPEND);
-    let share = |task| appends / args.tasks + u64::from(task < appends % args.tasks);
-    let bar = progress_bar(appends * RECORDS_PER_APPEND);
+fn append_all(args: &DemoArgs, member: &Member, leadership: &Leadership) -> Result<Appended> {
+    let load = Load { tasks: args.tasks, appends: args.records.div_ceil(RECORDS_PER_APPEND) };
+    let bar = progress_bar(load.appends * RECORDS_PER_APPEND);
 
-    // All tasks share one lock. It is cheap, but the progress bar is not: update it every 100 appends.
-    let pending = Mutex::new(0u64);
-    let done = workload::append(log, epoch, args.tasks, share, &|_| {
-        let mut pending = pending.lock().unwrap_or_else(PoisonError::into_inner);
-        *pending += 1;
-        if *pending == 100 {
-            *pending = 0;
-            bar.inc(100 * RECORDS_PER_APPEND);
-        }
-        true
-    });
+    let done = block_on(workload::append(member, leadership, load, &|_| {
+        bar.inc(RECORDS_PER_APPEND);
+        Ok(())
+    }));
 
     bar.finish_and_clear();
     done

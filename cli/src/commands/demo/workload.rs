@@ -6,14 +6,12 @@
 
 use super::error::Result;
 use super::node;
-use crate::base::threads::{self, NoThread};
-use kraftlog_codecs::error::EncodeError;
+use futures_util::future::try_join_all;
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::metadata::{ArrayBuf, ConfigRecord, MetadataRecord, PartitionRecord, TopicRecord};
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_core::{Epoch, MetadataLog};
+use kraftlog_core::quorum::{Leadership, Member};
 use kraftlog_io::Rt;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 /// Number of records of one append.
@@ -32,48 +30,76 @@ pub(crate) struct Ack {
     pub(crate) number: u64,
 }
 
-/// The encoded records of one append.
-pub(crate) fn records(epoch: i32, task: u64, number: u64) -> Result<Vec<Vec<u8>>> {
-    let version = MetadataVersion::LATEST_PRODUCTION.partition_version();
-    let name = format!("demo-{epoch}-{task}-{number}");
-    // No reserved id begins with these bits.
-    let topic_id = Uuid::from_halves((1 << 62) | u64::from(epoch.cast_unsigned()) << 32 | task, number);
-    let replicas = ArrayBuf::<i32>::of([1])?;
-    let directories = ArrayBuf::<Uuid>::of([Uuid::from_halves(1, 1 << 32)])?;
+/// The topic that one append creates.
+struct Topic {
+    name: String,
+    id: Uuid,
+    replicas: ArrayBuf<i32>,
+    directories: ArrayBuf<Uuid>,
+}
 
-    let mut out = Vec::with_capacity(RECORDS_PER_APPEND as usize);
-    let mut push = |record: MetadataRecord<'_>, version| -> std::result::Result<(), EncodeError> {
-        let mut value = Vec::new();
-        record.encode(version, &mut value)?;
-        out.push(value);
-        Ok(())
-    };
-
-    push(TopicRecord { name: &name, topic_id, ..TopicRecord::default() }.into(), 0)?;
-    for partition_id in 0..PARTITIONS {
-        let record = PartitionRecord {
-            partition_id,
-            topic_id,
-            replicas: replicas.array(),
-            isr: replicas.array(),
-            leader: 1,
-            leader_epoch: 0,
-            partition_epoch: 0,
-            directories: directories.array(),
-            ..PartitionRecord::default()
-        };
-        push(record.into(), version)?;
+impl Topic {
+    fn new(epoch: i32, task: u64, number: u64) -> Result<Topic> {
+        Ok(Topic {
+            name: format!("demo-{epoch}-{task}-{number}"),
+            // No reserved id begins with these bits.
+            id: Uuid::from_halves((1 << 62) | u64::from(epoch.cast_unsigned()) << 32 | task, number),
+            replicas: ArrayBuf::<i32>::of([1])?,
+            directories: ArrayBuf::<Uuid>::of([Uuid::from_halves(1, 1 << 32)])?,
+        })
     }
 
-    let config = ConfigRecord {
-        resource_type: TOPIC_RESOURCE,
-        resource_name: &name,
-        name: "retention.ms",
-        value: Some("86400000"),
-        ..ConfigRecord::default()
-    };
-    push(config.into(), 0)?;
-    Ok(out)
+    fn records(&self) -> Vec<MetadataRecord<'_>> {
+        let topic = TopicRecord { name: &self.name, topic_id: self.id, ..TopicRecord::default() };
+        let mut records = vec![topic.into()];
+
+        for partition_id in 0..PARTITIONS {
+            let partition = PartitionRecord {
+                partition_id,
+                topic_id: self.id,
+                replicas: self.replicas.array(),
+                isr: self.replicas.array(),
+                leader: 1,
+                leader_epoch: 0,
+                partition_epoch: 0,
+                directories: self.directories.array(),
+                ..PartitionRecord::default()
+            };
+            records.push(partition.into());
+        }
+
+        let config = ConfigRecord {
+            resource_type: TOPIC_RESOURCE,
+            resource_name: &self.name,
+            name: "retention.ms",
+            value: Some("86400000"),
+            ..ConfigRecord::default()
+        };
+        records.push(config.into());
+        records
+    }
+
+    /// The bytes that the log must have for each record.
+    fn encoded(&self) -> Result<Vec<Vec<u8>>> {
+        let mut values = Vec::new();
+        for record in self.records() {
+            let version = match record {
+                MetadataRecord::Partition(_) => MetadataVersion::LATEST_PRODUCTION.partition_version(),
+                _ => 0,
+            };
+
+            let mut value = Vec::new();
+            record.encode(version, &mut value)?;
+            values.push(value);
+        }
+        Ok(values)
+    }
+}
+
+/// How many tasks append, and how many appends they make together.
+pub(crate) struct Load {
+    pub(crate) tasks: u64,
+    pub(crate) appends: u64,
 }
 
 /// The result of the appends of all tasks.
@@ -85,41 +111,32 @@ pub(crate) struct Appended {
     pub(crate) waits: Vec<Duration>,
     /// Time from the first append to the last acknowledgement.
     pub(crate) took: Duration,
+    /// Number of syncs in that time.
+    pub(crate) syncs: u64,
 }
 
-/// Appends from `tasks` threads at once. Each waits for an acknowledgement before its next append, and
-/// stops after `appends(task)` appends, after an error in any thread, or when `on_ack` returns false.
-pub(crate) fn append(
-    log: &MetadataLog,
-    epoch: Epoch,
-    tasks: u64,
-    appends: impl Fn(u64) -> u64 + Sync,
-    on_ack: &(dyn Fn(Ack) -> bool + Sync),
+/// Divides `appends` among `tasks` async tasks, which run at once on the caller's thread. Each waits for a
+/// commit before its next append.
+pub(crate) async fn append(
+    member: &Member,
+    leadership: &Leadership,
+    Load { tasks, appends }: Load,
+    on_ack: &dyn Fn(Ack) -> Result<()>,
 ) -> Result<Appended> {
-    let rt = log.rt();
+    let rt = &**member.unchecked_log().rt();
     let begun = rt.monotonic();
-    let stop = AtomicBool::new(false);
+    let syncs_before = count_syncs(member).await?;
 
-    let results = std::thread::scope(|scope| -> std::result::Result<Vec<_>, NoThread> {
-        let task = |task| {
-            let appends = &appends;
-            let stop = &stop;
-            threads::spawn(scope, move || {
-                let done = run_task(log, &**rt, epoch, task, appends(task), stop, on_ack);
-                if done.is_err() {
-                    stop.store(true, Ordering::Relaxed);
-                }
-                done
-            })
-        };
-        let started: std::result::Result<Vec<_>, _> = (0..tasks).map(task).collect();
-        let started = started.inspect_err(|_| stop.store(true, Ordering::Relaxed))?;
-        Ok(started.into_iter().map(std::thread::ScopedJoinHandle::join).collect())
-    })?;
+    let share = |task| appends / tasks + u64::from(task < appends % tasks);
+    let clients = (0..tasks).map(|task| run_task(leadership, rt, task, share(task), on_ack));
+    let results = try_join_all(clients).await?;
 
-    let mut appended = Appended { took: rt.monotonic().saturating_sub(begun), ..Appended::default() };
-    for result in results {
-        let (acks, waits) = result.map_err(|_| "a task panicked")??;
+    let mut appended = Appended {
+        took: rt.monotonic().saturating_sub(begun),
+        syncs: count_syncs(member).await? - syncs_before,
+        ..Appended::default()
+    };
+    for (acks, waits) in results {
         appended.acks.extend(acks);
         appended.waits.extend(waits);
     }
@@ -129,45 +146,49 @@ pub(crate) fn append(
     Ok(appended)
 }
 
-fn run_task(
-    log: &MetadataLog,
+async fn count_syncs(member: &Member) -> Result<u64> {
+    // A client can learn of its commit before the log has counted that sync.
+    member.unchecked_log().flush().await?;
+    Ok(member.metrics().groups_committed())
+}
+
+async fn run_task(
+    leadership: &Leadership,
     rt: &dyn Rt,
-    epoch: Epoch,
     task: u64,
     appends: u64,
-    stop: &AtomicBool,
-    on_ack: &(dyn Fn(Ack) -> bool + Sync),
+    on_ack: &dyn Fn(Ack) -> Result<()>,
 ) -> Result<(Vec<Ack>, Vec<Duration>)> {
+    let epoch = leadership.epoch().0;
     let mut acks = Vec::new();
     let mut waits = Vec::new();
+
     for number in 0..appends {
-        let records = records(epoch.0, task, number)?;
+        let topic = Topic::new(epoch, task, number)?;
+
         let begun = rt.monotonic();
-        let appended = log.append_records_and_wait(epoch, &records)?;
+        let end = leadership.append(topic.records())?.committed().await?;
         waits.push(rt.monotonic().saturating_sub(begun));
-        // This node is the only voter, so a durable record is committed.
-        log.update_high_watermark(appended.end());
-        let ack = Ack { offset: appended.first.0, epoch: epoch.0, task, number };
+
+        let ack = Ack { offset: end.0 - RECORDS_PER_APPEND.cast_signed(), epoch, task, number };
         acks.push(ack);
-        if !on_ack(ack) || stop.load(Ordering::Relaxed) {
-            break;
-        }
+        on_ack(ack)?;
     }
     Ok((acks, waits))
 }
 
 /// Reads the log and compares every acknowledged append byte by byte. Returns how many are missing or
 /// different. `acks` must be sorted.
-pub(crate) fn missing(log: &MetadataLog, acks: &[Ack]) -> Result<u64> {
+pub(crate) fn missing(member: &Member, acks: &[Ack]) -> Result<u64> {
     let mut open = acks.iter().peekable();
     let mut found = 0u64;
 
-    node::for_each_batch(log, log.start_offset(), |batch| {
+    node::for_each_batch(member, |batch| {
         let base = batch.header().base_offset;
         while open.next_if(|ack| ack.offset < base).is_some() {}
         let Some(ack) = open.next_if(|ack| ack.offset == base) else { return Ok(()) };
 
-        let expected = records(ack.epoch, ack.task, ack.number)?;
+        let expected = Topic::new(ack.epoch, ack.task, ack.number)?.encoded()?;
         let mut same = batch.header().records_count as usize == expected.len();
         for (record, expected) in batch.records()?.zip(&expected) {
             same &= record?.value == Some(expected.as_slice());
