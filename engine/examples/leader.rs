@@ -1,4 +1,6 @@
-//! The only controller of a new cluster. Apache Kafka starts on the directory that it leaves.
+//! The calls for a consensus of your own. All other programs use `Member`, as the other examples do.
+//!
+//! This node is the only controller of a new cluster. Apache Kafka starts on the directory that it leaves.
 
 use kraftlog::bootstrap::ReplayedState;
 use kraftlog::codecs::metadata::{MetadataRecord, TopicRecord};

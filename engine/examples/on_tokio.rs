@@ -1,8 +1,8 @@
-//! A log that appends as a task of plain tokio. A helper thread makes its system calls.
+//! A node that appends as a task of plain tokio. A helper thread makes its system calls.
 
-use kraftlog::codecs::metadata::MetadataRecord;
-use kraftlog::io::{BackendChoice, LocalExecutor};
-use kraftlog::{Epoch, LogConfig, MetadataDir, MetadataLog};
+use kraftlog::codecs::metadata::TopicRecord;
+use kraftlog::io::LocalExecutor;
+use kraftlog::prelude::*;
 use tokio::task::{LocalSet, spawn_local};
 
 type Result = std::result::Result<(), Box<dyn std::error::Error>>;
@@ -15,28 +15,28 @@ async fn main() -> Result {
 async fn append() -> Result {
     let temporary = tempfile::tempdir()?;
 
-    // For a `Node`, put the executor into its `StartOptions`.
-    let executor = LocalExecutor::new(spawn_local);
-    let dir = MetadataDir::open_on(&executor, temporary.path(), BackendChoice::Auto).await?;
-    let (log, report) = MetadataLog::open(dir, LogConfig::default()).await?;
-    println!("back end: {}", report.backend);
+    let config =
+        NodeConfig::builder(NodeId(1), temporary.path()).voter(NodeId(1), "localhost", 9093).build()?;
+    format(&FormatRequest::new(config.clone(), "Jk01gj4RQRegVl2GLqYuTg")).await?;
 
-    // A real node calls `become_leader` instead; see the example `leader`.
-    log.initialize_leader_epoch(Epoch(1)).await?;
-    let mut record = Vec::new();
-    MetadataRecord::NoOp(Default::default()).encode(0, &mut record)?;
+    let node = Member::builder(config).executor(LocalExecutor::new(spawn_local)).start().await?;
+    println!("back end: {}", node.open_report().backend);
 
-    // These appends share one sync.
-    let clients = [(); 8].map(|()| {
-        let (log, record) = (log.clone(), record.clone());
-        spawn_local(async move { log.append_records(Epoch(1), [record])?.durable().await })
+    let leadership = node.lead_alone().await?;
+    leadership.activate().await?;
+
+    // Appends that wait at the same time share one sync.
+    let clients = ["orders", "payments", "refunds"].map(|name| {
+        let leadership = leadership.clone();
+        let topic = TopicRecord { name, topic_id: node.random_id(), ..Default::default() };
+        spawn_local(async move { leadership.append([topic])?.committed().await })
     });
     for client in clients {
-        println!("offset {} is durable", client.await??.first);
+        println!("all records below offset {} are committed", client.await??);
     }
 
-    // Close the log before its runtime ends.
-    log.close().await?;
+    // Close the node before its runtime ends.
+    node.close().await?;
     Ok(())
 }
 

@@ -2,13 +2,15 @@
 //!
 //! `cargo run -p kraftlog --features sim --example power_cut`
 //!
-//! Put your own node into `work`. To see the test fail, let it acknowledge an append without waiting for `durable`.
+//! Put your own node into `work`. To see the test fail, let it acknowledge an append without waiting for `committed`.
 
-use kraftlog::codecs::metadata::{MetadataRecord, NoOpRecord};
+use kraftlog::codecs::metadata::TopicRecord;
+use kraftlog::format::FormatPlan;
+use kraftlog::io::LaneFn;
 use kraftlog::io::sim::{Latency, Machine};
-use kraftlog::{Epoch, LogConfig, MetadataDir, MetadataLog};
+use kraftlog::prelude::*;
 use std::path::Path;
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, mpsc};
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
@@ -17,8 +19,9 @@ const DIR: &str = "/node";
 
 fn main() -> Result<()> {
     let machine = Machine::new(7);
-    machine.disk().make_dir(Path::new(DIR))?;
-    let acknowledged = Arc::new(AtomicI64::new(0));
+    format_disk(&machine)?;
+
+    let acknowledged = Arc::new(AtomicUsize::new(0));
     let (promised, (keep, crashes)) = (Arc::clone(&acknowledged), mpsc::channel());
     machine.disk().on_step(move |disk, step| {
         if step.changes() {
@@ -34,33 +37,59 @@ fn main() -> Result<()> {
     let mut count = 0;
     for (step, disk, promised) in crashes.try_iter() {
         let restarted = Machine::with_disk(disk, Latency::None, 7);
-        let end = restarted.block_on(open(&restarted))?.end_offset();
-        assert!(
-            end.0 >= promised,
-            "after a power cut before {step}, the log ends at {end}, not at {promised}"
-        );
+        let topics = restarted.block_on(count_topics(&restarted))?;
+        assert!(topics >= promised, "a power cut before {step} has left {topics} of {promised} topics");
         count += 1;
     }
     println!("{count} power cuts lost nothing that was acknowledged");
     Ok(())
 }
 
-async fn work(machine: &Machine, acknowledged: &AtomicI64) -> Result<()> {
-    let log = open(machine).await?;
-    log.initialize_leader_epoch(Epoch(1)).await?;
-    let mut record = Vec::new();
-    MetadataRecord::NoOp(NoOpRecord::default()).encode(0, &mut record)?;
-    for _ in 0..5 {
-        let appended = log.append_records(Epoch(1), [&record])?.durable().await?;
-        acknowledged.store(appended.end().0, Ordering::SeqCst);
+async fn work(machine: &Machine, acknowledged: &AtomicUsize) -> Result<()> {
+    let (node, leadership) = start_and_lead(machine).await?;
+
+    for name in ["orders", "payments", "refunds"] {
+        let topic = TopicRecord { name, topic_id: node.random_id(), ..Default::default() };
+        leadership.append([topic])?.committed().await?;
+        acknowledged.fetch_add(1, Ordering::SeqCst);
     }
-    log.close().await?;
+    Ok(node.close().await?)
+}
+
+async fn count_topics(machine: &Machine) -> Result<usize> {
+    // After the activation, the loader has all that earlier leaders have committed.
+    let (node, _leadership) = start_and_lead(machine).await?;
+    let topics = node.loader().image().topics().len();
+
+    node.close().await?;
+    Ok(topics)
+}
+
+async fn start_and_lead(machine: &Machine) -> Result<(Member, Leadership)> {
+    let node = Member::builder(config()?).runtime(machine.rt(), machine.backend()).start().await?;
+    let leadership = node.lead_alone().await?;
+    leadership.activate().await?;
+    Ok((node, leadership))
+}
+
+/// `format` would write to the real disk. So its two steps run in a lane, which gets the simulated one.
+fn format_disk(machine: &Machine) -> Result<()> {
+    let request = FormatRequest::new(config()?, "Jk01gj4RQRegVl2GLqYuTg");
+    let rt = machine.rt();
+    let lane: LaneFn = Box::new(move |disk| {
+        Box::pin(async move {
+            let plan = FormatPlan::make(&*disk, &request, &mut || rt.random()).await.expect("a plan");
+            plan.execute(&*disk, &*rt, |_| {}).await.expect("the disk has no fault yet");
+        })
+    });
+
+    machine.rt().spawn_lane("format", Path::new("/"), lane)?;
+    machine.run_until_idle();
     Ok(())
 }
 
-async fn open(machine: &Machine) -> Result<MetadataLog> {
-    let dir = MetadataDir::with_rt(Path::new(DIR), machine.rt(), machine.backend()).await?;
-    Ok(MetadataLog::open(dir, LogConfig::default()).await?.0)
+fn config() -> Result<NodeConfig> {
+    Ok(NodeConfig::builder(NodeId(1), DIR).voter(NodeId(1), "localhost", 9093).build()?)
 }
 
 #[test]

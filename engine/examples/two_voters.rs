@@ -4,7 +4,10 @@
 
 use kraftlog::codecs::metadata::TopicRecord;
 use kraftlog::prelude::*;
-use std::{path::Path, time::Duration};
+use std::future::pending;
+use std::path::Path;
+use tokio::task::JoinSet;
+use tokio::time::sleep;
 
 type Res<T = ()> = Result<T, Box<dyn std::error::Error + Send + Sync>>;
 
@@ -19,13 +22,10 @@ async fn start(root: &Path, id: i32, is_new: bool) -> Res<Member> {
     Ok(Member::start(config).await?)
 }
 
-/// Ends when one of the nodes is closed.
-async fn replicate(leader: Member, mut follower: Follower) -> Res {
-    loop {
-        let timer = tokio::time::sleep(Duration::from_millis(500));
-        let answer = leader.answer_fetch(follower.request()?, timer).await?;
-        follower.apply(answer).await?;
-    }
+/// Runs a node until it is closed. A real node sends each request over its network.
+async fn run(node: Member, other: Member) -> Res {
+    let send = |_peer, request| other.answer(request, sleep);
+    Ok(node.run(send, sleep, pending::<()>()).await?)
 }
 
 /// Is told of each committed record, and ends at the topic `last`.
@@ -44,35 +44,48 @@ async fn count_topics(mut subscription: Subscription, last: String) -> Res<usize
     }
 }
 
-async fn run(root: &Path, round: i32) -> Res {
-    let one = start(root, 1, round == 1).await?;
-    let two = start(root, 2, round == 1).await?;
-    let leadership = one.campaign(|request| two.answer_vote(request)).await?.ok_or("not elected")?;
-
-    let fetcher = tokio::spawn(replicate(one.clone(), two.follower()));
-    let subscriber = tokio::spawn(count_topics(two.subscribe(Offset::ZERO), format!("{round}-9")));
-    leadership.activate().await?;
+/// Waits until `node` leads. The example `quorum` shows how to continue after a change of the leader.
+async fn create_topics(node: &Member, other: &Member, round: i32) -> Res {
+    let leadership = node.wait_for_leadership().await?;
+    let subscriber = tokio::spawn(count_topics(other.subscribe(Offset::ZERO), format!("{round}-9")));
 
     for number in 0..10 {
         let name = format!("{round}-{number}");
-        let topic = TopicRecord { name: &name, topic_id: one.random_id(), ..Default::default() };
+        let topic = TopicRecord { name: &name, topic_id: node.random_id(), ..Default::default() };
         let end = leadership.append([topic])?.committed().await?;
-        one.loader().wait_for(end).await?;
+        node.loader().wait_for(end).await?;
     }
+
     println!("round {round}: the follower was told of {} topics", subscriber.await??);
-    println!("snapshot {:?}", one.loader().write_snapshot().await?);
+    println!("snapshot {:?}", node.loader().write_snapshot().await?);
+    Ok(())
+}
+
+async fn run_round(root: &Path, round: i32) -> Res {
+    let one = start(root, 1, round == 1).await?;
+    let two = start(root, 2, round == 1).await?;
+
+    let mut loops = JoinSet::new();
+    loops.spawn(run(one.clone(), two.clone()));
+    loops.spawn(run(two.clone(), one.clone()));
+
+    // Either node can win the election.
+    tokio::select! {
+        Some(failed) = loops.join_next() => failed??,
+        done = create_topics(&one, &two, round) => done?,
+        done = create_topics(&two, &one, round) => done?,
+    }
 
     one.close().await?;
     two.close().await?;
-    println!("the fetcher ended with {:?}", fetcher.await?);
     Ok(())
 }
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Res {
     let root = tempfile::tempdir()?;
-    run(root.path(), 1).await?;
-    run(root.path(), 2).await
+    run_round(root.path(), 1).await?;
+    run_round(root.path(), 2).await
 }
 
 #[test]

@@ -2,7 +2,8 @@
 //!
 //! `cargo run -p kraftlog --example unformatted`
 
-use kraftlog::node::{ControllerAnswer, LearnedClusterId, Node, NodeConfig};
+use kraftlog::node::{ControllerAnswer, LearnedClusterId};
+use kraftlog::prelude::*;
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 
@@ -19,20 +20,21 @@ async fn main() -> Result<()> {
     ];
     let config = NodeConfig::from_properties(&properties.into_iter().collect())?;
 
-    let node = Node::start(config.clone()).await?;
+    let node = Member::start(config.clone()).await?;
     assert_eq!(node.cluster_id().get(), None);
     // Parts of the program that need the id wait for it. They get it only when it is durable.
     let cluster_id = node.cluster_id().clone();
     let waiting = tokio::spawn(async move { cluster_id.wait().await });
     node.learn_cluster_id(&answer_of_controller("Jk01gj4RQRegVl2GLqYuTg")).await?;
     println!("the node has joined cluster {}", waiting.await?);
-    drop(node);
+    node.close().await?;
 
     // From now on, the directory is one that Kafka could have formatted, and it belongs to this cluster.
-    let node = Node::start(config).await?;
+    let node = Member::start(config).await?;
     print!("{}", std::fs::read_to_string(dir.path().join("meta.properties"))?);
     let other = node.learn_cluster_id(&answer_of_controller("ZTVjNmE4ZDktN2YxMC00Yg")).await;
     println!("another cluster is refused: {}", other.expect_err("the id never changes"));
+    node.close().await?;
     Ok(())
 }
 
