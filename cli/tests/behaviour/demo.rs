@@ -30,15 +30,17 @@ fn all_checks_pass_with_every_back_end() {
             names[..9],
             ["format", "open", "lead", "append", "freeze", "kill", "recover", "load", "close"]
         );
-        assert_eq!(names[9..], ["identity", "bootstrap", "image", "task", "uring"]);
-        assert_eq!(report["steps"][12]["backend"], "portable", "{report}");
+        assert_eq!(names[9..], ["identity", "bootstrap", "image", "task", "alternative"]);
         assert!(report["steps"][12]["reason"].as_str().unwrap().contains("a task of the caller"), "{report}");
         assert!(report["steps"][5]["acknowledged"].as_u64().unwrap() >= 100, "{report}");
         assert_eq!(report["steps"][6]["missing"], 0, "{report}");
         assert_eq!(report["steps"][9]["clusterId"], report["steps"][0]["clusterId"], "{report}");
         assert_eq!(report["steps"][11]["users"], 12_000, "{report}");
 
-        let uring = &report["steps"][13];
+        let places = if backend == "uring" { [13, 12] } else { [12, 13] };
+        let [portable, uring] = places.map(|at| &report["steps"][at]);
+        assert_eq!(portable["backend"], "portable", "{report}");
+
         let is_overridden = uring["reason"].as_str().unwrap().starts_with("KRAFTLOG_IO chooses");
         assert_eq!(is_overridden, matches!(backend, "portable" | "auto"), "{backend}: {uring}");
         assert_eq!(uring["records"], if uring["backend"].is_null() { 0 } else { 5000 }, "{uring}");

@@ -60,7 +60,6 @@ fn with_uring_only_the_helper_of_a_task_makes_plain_calls() {
     assert!((1..=2 * (2 + 13) + 14 + 1).contains(&rings), "{rings} rings in two processes");
 }
 
-/// The demo appended through a ring only with `KRAFTLOG_IO=uring`.
 #[test]
 fn without_a_choice_the_demo_appends_through_the_ring_of_its_runtime() {
     let Some((demanded, _)) = traced("uring", &["-e", "trace=none"]) else { return };

@@ -23,8 +23,8 @@ use std::task::Poll;
 /// Creates a task on the thread of the executor.
 type TaskFn = Box<dyn FnOnce() -> LocalFuture<'static, ()> + Send>;
 
-/// A task on your runtime, in which a log runs its log lane. Give it to `MetadataDir::open_on`, or put it into the
-/// `StartOptions` of a node. Logs can share one, but each of them is then polled whenever one has work.
+/// A task on your runtime, in which a log runs its log lane. Give it to `Member::builder`, or to
+/// `MetadataDir::open_on`. Logs can share one, but each of them is then polled whenever one has work.
 ///
 /// Here, *runtime* is what owns the task, such as a `LocalSet`. Dropping this value does not stop the task of an open log.
 ///

@@ -22,19 +22,24 @@ enum Outcome {
     NoRing(String),
 }
 
-/// Appends to the formatted directory `dir` with plain system calls.
-pub(super) fn portable(dir: &Path, args: &DemoArgs, report: &mut Report<'_>) -> Result<()> {
-    let outcome = on_tokio(dir, args)?;
-    check_and_report(outcome, dir, args, Figures::Task, report)
+/// Appends to the formatted directory `dir` through the back end that the user has chosen, and then through the
+/// other one.
+pub(super) fn append(dir: &Path, args: &DemoArgs, report: &mut Report<'_>) -> Result<()> {
+    let [chosen, other] = if is_ring_demanded()? { [try_ring, on_tokio] } else { [on_tokio, try_ring] };
+
+    check_and_report(chosen(dir, args)?, dir, args, Figures::Task, report)?;
+    check_and_report(other(dir, args)?, dir, args, Figures::Alternative, report)
 }
 
-/// Appends to the formatted directory `dir` through io_uring, or reports why that is not possible.
-pub(super) fn uring(dir: &Path, args: &DemoArgs, report: &mut Report<'_>) -> Result<()> {
-    let outcome = match why_no_ring(dir)? {
-        Some(reason) => Outcome::NoRing(reason),
-        None => on_tokio_uring(dir, args)?,
-    };
-    check_and_report(outcome, dir, args, Figures::Uring, report)
+fn is_ring_demanded() -> Result<bool> {
+    Ok(BackendChoice::from_env_or(BackendChoice::Auto)? == BackendChoice::Uring)
+}
+
+fn try_ring(dir: &Path, args: &DemoArgs) -> Result<Outcome> {
+    match why_no_ring(dir)? {
+        Some(reason) => Ok(Outcome::NoRing(reason)),
+        None => on_tokio_uring(dir, args),
+    }
 }
 
 fn why_no_ring(dir: &Path) -> Result<Option<String>> {
@@ -43,8 +48,9 @@ fn why_no_ring(dir: &Path) -> Result<Option<String>> {
         return Ok(Some(format!("{BACKEND_ENV} chooses another back end; unset it to see both")));
     }
 
-    let is_demanded = BackendChoice::from_env_or(BackendChoice::Auto)? == BackendChoice::Uring;
-    if !is_demanded && let Some(risk) = seccomp_risk() {
+    if !is_ring_demanded()?
+        && let Some(risk) = seccomp_risk()
+    {
         return Ok(Some(format!("{risk}; set {BACKEND_ENV}=uring to try it anyway")));
     }
 

@@ -86,7 +86,8 @@ pub(crate) enum Figures {
         ms: f64,
     },
     Task(TaskFigures),
-    Uring(TaskFigures),
+    /// As `Task`, with the other back end.
+    Alternative(TaskFigures),
 }
 
 /// The appends through one back end.

@@ -58,8 +58,7 @@ pub(crate) fn run(args: &DemoArgs, dir: &Path, report: &mut Report<'_>) -> Resul
 
     let as_task = others.path().join("as-task");
     node::format(&as_task, Vec::new(), &*steps.machine)?;
-    as_task::portable(&as_task, args, steps.report)?;
-    as_task::uring(&as_task, args, steps.report)
+    as_task::append(&as_task, args, steps.report)
 }
 
 impl Steps<'_, '_> {

@@ -9,7 +9,6 @@ use super::draft::Draft;
 use super::error::QuorumError;
 use super::leadership::{Commit, Leadership};
 use super::member::Member;
-use super::room;
 use crate::error::EngineError;
 use crate::node::{ClusterId, LearnedClusterId};
 use crate::values::ids::Offset;
@@ -74,7 +73,6 @@ impl Leadership {
         let member = self.member();
         let id = member.cluster_id().get().ok_or(QuorumError::NoClusterId { node: member.id() })?;
 
-        room::check(self.term(), draft)?;
         draft.upgrade(self.term(), version, &id)
     }
 }

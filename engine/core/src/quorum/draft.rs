@@ -79,6 +79,10 @@ impl Draft {
         values: &[Vec<u8>],
         replayed: ReplayedState,
     ) -> Result<Offset, EngineError> {
+        if self.commit_for_room(term) > term.log.high_watermark() {
+            return Err(QuorumError::NoRoom { limit: term.log.options().uncommitted_records_max }.into());
+        }
+
         let mut batches = pack(term, values, version_of(&self.replayed))?;
         let bytes = batches.iter().map(|batch| batch.bytes.len()).sum();
         let mut share = term.log.take_share(bytes).inspect_err(|_| self.full_queue_end = self.end())?;
@@ -98,6 +102,11 @@ impl Draft {
         }
         self.advance_to(term, end);
         Ok(end)
+    }
+
+    /// The lowest high watermark with which the leader is below its limit of records that are not committed.
+    pub(super) fn commit_for_room(&self, term: &Term) -> Offset {
+        Offset(self.end().0.saturating_sub_unsigned(term.log.options().uncommitted_records_max - 1))
     }
 
     pub(super) fn advance_to(&mut self, term: &Term, end: Offset) {

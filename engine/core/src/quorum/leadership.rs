@@ -4,7 +4,6 @@ use super::draft::Draft;
 use super::error::QuorumError;
 use super::member::{Candidacy, Member};
 use super::messages::{BeginEpochRequest, EndEpochRequest};
-use super::room;
 use super::tenure::{Checks, Phase, Tenure};
 use super::term::Term;
 use crate::contents::log::Ends;
@@ -157,10 +156,7 @@ impl Leadership {
         // The caller's iterator may ask for the image, so it runs outside of the lock.
         let records: Vec<MetadataRecord<'a>> = records.into_iter().map(Into::into).collect();
 
-        let end = self.with_draft(|draft| {
-            room::check(self.term(), draft)?;
-            draft.append(self.term(), &records)
-        })?;
+        let end = self.with_draft(|draft| draft.append(self.term(), &records))?;
         Ok(Commit { term: self.term().clone(), end })
     }
 

@@ -1,11 +1,7 @@
-//! Back pressure: the limit on the records of a leader that are not committed, and the wait for room.
+//! Back pressure: the wait for room. `draft.rs` refuses an append without it.
 
-use super::draft::Draft;
-use super::error::QuorumError;
 use super::leadership::Leadership;
-use super::term::Term;
 use crate::error::EngineError;
-use crate::values::ids::Offset;
 
 impl Leadership {
     /// Waits until there is room for an [`append`](Leadership::append): fewer than
@@ -28,9 +24,7 @@ impl Leadership {
             let committed = term.log.high_watermark();
             let needed = self.with_draft(|draft| {
                 let next_commit = term.log.is_queue_crowded().then(|| draft.end().min(committed + 1));
-                Ok(commit_for_room(term, draft)
-                    .max(draft.full_queue_end)
-                    .max(next_commit.unwrap_or_default()))
+                Ok(draft.commit_for_room(term).max(draft.full_queue_end).max(next_commit.unwrap_or_default()))
             })?;
 
             if needed <= committed {
@@ -39,16 +33,4 @@ impl Leadership {
             term.committed(needed).await?;
         }
     }
-}
-
-pub(super) fn check(term: &Term, draft: &Draft) -> Result<(), QuorumError> {
-    if commit_for_room(term, draft) > term.log.high_watermark() {
-        return Err(QuorumError::NoRoom { limit: term.log.options().uncommitted_records_max });
-    }
-    Ok(())
-}
-
-/// The lowest high watermark with which the leader is below its limit.
-fn commit_for_room(term: &Term, draft: &Draft) -> Offset {
-    Offset(draft.end().0.saturating_sub_unsigned(term.log.options().uncommitted_records_max - 1))
 }
