@@ -1,7 +1,7 @@
 //! The command line, and the keys of `server.properties` that the engine does not read.
 
 use anyhow::{Context, Result, ensure};
-use kraftlog::node::{NodeConfig, ProcessRole};
+use kraftlog::node::{NodeConfig, ProcessRole, Timers};
 use kraftlog::settings::Settings;
 use std::num::NonZeroU32;
 use std::path::PathBuf;
@@ -31,10 +31,7 @@ pub(crate) struct Config {
     pub(crate) options: Options,
     pub(crate) node: NodeConfig,
     pub(crate) listen_address: String,
-    pub(crate) election_timeout: Duration,
-    pub(crate) fetch_timeout: Duration,
-    pub(crate) request_timeout: Duration,
-    pub(crate) retry_pause: Duration,
+    pub(crate) timers: Timers,
     pub(crate) idle_timeout: Duration,
     pub(crate) connections_max: usize,
 }
@@ -58,16 +55,12 @@ impl Config {
             "{protocol} is not supported; map {name} to PLAINTEXT in listener.security.protocol.map on all nodes"
         );
 
-        let time = |key, default_ms| number(&settings, key, default_ms).map(Duration::from_millis);
         Ok(Config {
             options,
+            timers: node.timers()?,
             node,
             listen_address: address.trim_start_matches('/').to_owned(),
-            election_timeout: time("controller.quorum.election.timeout.ms", 1000)?,
-            fetch_timeout: time("controller.quorum.fetch.timeout.ms", 2000)?,
-            request_timeout: time("controller.quorum.request.timeout.ms", 2000)?,
-            retry_pause: time("controller.quorum.retry.backoff.ms", 20)?,
-            idle_timeout: time("connections.max.idle.ms", 600_000)?,
+            idle_timeout: Duration::from_millis(number(&settings, "connections.max.idle.ms", 600_000)?),
             connections_max: number(&settings, "max.connections", 256)?.try_into()?,
         })
     }

@@ -4,15 +4,14 @@
 
 use crate::config::Config;
 use crate::frame::{self, Connection};
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use kafka_protocol::messages::{RequestHeader, ResponseHeader};
 use kafka_protocol::protocol::{Decodable, HeaderVersion, Request, StrBytes};
-use kraftlog::NodeId;
-use kraftlog::node::StaticVoter;
+use kraftlog::node::Timers;
+use kraftlog::quorum::Peer;
 use std::cell::RefCell;
 use std::collections::HashMap;
 use std::io::ErrorKind;
-use std::time::Duration;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 
@@ -20,32 +19,19 @@ use tokio::net::TcpStream;
 const RESPONSE_BYTES_MAX: u32 = 9 << 20;
 
 pub(crate) struct Peers {
-    voters: Vec<StaticVoter>,
+    pub(crate) timers: Timers,
     client_id: StrBytes,
-    timeout: Duration,
-    idle: RefCell<HashMap<NodeId, Connection>>,
+    idle: RefCell<HashMap<Peer, Connection>>,
 }
 
 impl Peers {
     pub(crate) fn new(config: &Config) -> Peers {
-        Peers {
-            voters: config.node.static_voters().to_vec(),
-            client_id: format!("raft-client-{}", config.node.node_id()).into(),
-            timeout: config.request_timeout,
-            idle: RefCell::default(),
-        }
+        let client_id = format!("raft-client-{}", config.node.node_id()).into();
+        Peers { timers: config.timers, client_id, idle: RefCell::default() }
     }
 
-    pub(crate) fn find(&self, id: Option<NodeId>) -> Option<&StaticVoter> {
-        self.voters.iter().find(|voter| Some(voter.id) == id)
-    }
-
-    pub(crate) async fn call<R: Request>(&self, to: NodeId, request: R, version: i16) -> Result<R::Response> {
-        let exchanged = tokio::time::timeout(self.timeout, self.exchange(to, request, version)).await;
-        exchanged?.with_context(|| format!("no answer from node {to}"))
-    }
-
-    async fn exchange<R: Request>(&self, to: NodeId, request: R, version: i16) -> Result<R::Response> {
+    /// The loop of the member limits the time.
+    pub(crate) async fn call<R: Request>(&self, to: &Peer, request: R, version: i16) -> Result<R::Response> {
         let header = RequestHeader::default()
             .with_request_api_key(R::KEY)
             .with_request_api_version(version)
@@ -59,17 +45,15 @@ impl Peers {
         let answered = ResponseHeader::decode(&mut bytes, R::Response::header_version(version))?;
         ensure!(answered.correlation_id == header.correlation_id, "the response is for another request");
 
-        self.idle.borrow_mut().insert(to, connection);
+        self.idle.borrow_mut().insert(to.clone(), connection);
         R::Response::decode(&mut bytes, version)
     }
 
-    async fn connect(&self, to: NodeId) -> Result<Connection> {
-        if let Some(connection) = self.idle.borrow_mut().remove(&to).filter(is_open) {
+    async fn connect(&self, to: &Peer) -> Result<Connection> {
+        if let Some(connection) = self.idle.borrow_mut().remove(to).filter(is_open) {
             return Ok(connection);
         }
-
-        let peer = self.find(Some(to)).context("it is not in controller.quorum.voters")?;
-        frame::connection(TcpStream::connect(peer.address()).await?)
+        frame::connection(TcpStream::connect(&to.address).await?)
     }
 }
 

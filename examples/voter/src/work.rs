@@ -1,23 +1,19 @@
 //! What this voter does with a leadership. A controller would serve brokers and clients here.
 
-use crate::voter::Voter;
+use crate::config::Options;
 use anyhow::{Context, Result};
 use futures_util::future::try_join_all;
 use kraftlog::codecs::metadata::{ArrayBuf, ConfigRecord, MetadataRecord, PartitionRecord, TopicRecord};
 use kraftlog::codecs::uuid::Uuid;
-use kraftlog::quorum::Leadership;
+use kraftlog::quorum::{Leadership, Member};
 use std::cell::Cell;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-pub(crate) async fn run(voter: &Voter, leadership: &Leadership) -> Result<()> {
-    let options = &voter.config.options;
-    leadership.activate().await?;
-    println!("is active in epoch {}", leadership.epoch());
-
+pub(crate) async fn run(member: &Member, leadership: &Leadership, options: &Options) -> Result<()> {
     for number in 0..options.topics {
         let name = format!("voter-{}-{number}", leadership.epoch());
-        match create_topic(leadership, &name, voter.member.random_id()).await {
+        match create_topic(leadership, &name, member.random_id()).await {
             Ok(()) => println!("committed topic {name}"),
             Err(error) => eprintln!("topic {name} is not acknowledged: {error:#}"),
         }
@@ -27,7 +23,7 @@ pub(crate) async fn run(voter: &Voter, leadership: &Leadership) -> Result<()> {
     let value = "x".repeat(236);
     let record = ConfigRecord {
         resource_type: ConfigRecord::BROKER,
-        resource_name: &voter.member.id().to_string(),
+        resource_name: &member.id().to_string(),
         name: "voter.load",
         value: Some(&value),
         ..ConfigRecord::default()

@@ -1,6 +1,6 @@
 //! ApiVersions, which Kafka sends first on each connection.
 
-use super::{begin_epoch, end_epoch, fetch, fetch_snapshot, vote};
+use super::{begin_epoch, describe_cluster, describe_quorum, end_epoch, fetch, fetch_snapshot, vote};
 use crate::frame;
 use anyhow::Result;
 use kafka_protocol::ResponseError;
@@ -23,6 +23,8 @@ fn offer(key: ApiKey) -> Option<ApiVersion> {
         ApiKey::EndQuorumEpoch => (end_epoch::VERSION, end_epoch::VERSION),
         ApiKey::Fetch => (fetch::VERSION, fetch::VERSION),
         ApiKey::FetchSnapshot => (fetch_snapshot::VERSION, fetch_snapshot::VERSION),
+        ApiKey::DescribeCluster => (describe_cluster::VERSION, describe_cluster::VERSION),
+        ApiKey::DescribeQuorum => (describe_quorum::VERSION, describe_quorum::VERSION),
         // A follower would repeat this request in the place of its fetches.
         ApiKey::UpdateRaftVoter => return None,
         // A broker looks for the next controller when its request ends the connection, but not if it cannot send the request.

@@ -22,7 +22,8 @@ fn an_unsupported_configuration_is_refused_with_advice() {
     for (lines, advice) in [
         ("listener.security.protocol.map=controller : SSL", "to PLAINTEXT in listener.security.protocol.map"),
         (&dynamic(&quorum), "in controller.quorum.voters"),
-        ("controller.quorum.fetch.timeout.ms=0", "fetch.timeout.ms must be a positive number"),
+        ("controller.quorum.fetch.timeout.ms=0", "fetch.timeout.ms: Value must be at least 1"),
+        ("max.connections=0", "max.connections must be a positive number"),
     ] {
         assert_refused(&mut quorum, lines, advice);
     }

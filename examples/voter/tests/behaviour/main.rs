@@ -4,6 +4,7 @@
 #![allow(clippy::disallowed_methods, clippy::unwrap_used, reason = "real files, processes, and time")]
 
 mod config;
+mod describe;
 mod quorum;
 mod requests;
 mod responses;

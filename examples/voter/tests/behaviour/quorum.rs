@@ -53,6 +53,11 @@ fn a_leader_hands_over_when_a_signal_stops_it() {
     assert!(quorum.end(first, Signal::TERM).success());
     assert!(quorum.output(first).ends_with("closed the log\n"));
 
+    let output = quorum.output(first);
+    let lines = ["leads", "is active in", "resigned"].map(|role| format!("\n{role} epoch {epoch}\n"));
+    assert!(lines.map(|line| output.find(&line).unwrap()).is_sorted());
+    quorum.node_that_says(&format!("follows node {first} in epoch {epoch}\n"));
+
     quorum.leader_after(epoch);
 }
 

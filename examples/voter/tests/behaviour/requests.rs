@@ -9,7 +9,7 @@ use std::net::{Shutdown, TcpStream};
 const API_VERSIONS: i16 = 18;
 const VOTE: i16 = 52;
 const BEGIN_EPOCH: i16 = 53;
-const RESPONSE_HEADER_BYTES: usize = 5;
+pub(crate) const RESPONSE_HEADER_BYTES: usize = 5;
 /// No cluster id, no voter id, and one topic with one partition.
 const BEFORE_PARTITION: &[u8] = b"\0\xff\xff\xff\xff\x02\x13__cluster_metadata\x02";
 const NO_TIMEOUT: &str = "controller.quorum.request.timeout.ms=3600000";
@@ -22,7 +22,7 @@ fn one_voter(lines: &str) -> Option<Quorum> {
 }
 
 /// With correlation id 7, no client id, and no tags.
-fn request(key: i16, version: i16, body: &[u8]) -> Vec<u8> {
+pub(crate) fn request(key: i16, version: i16, body: &[u8]) -> Vec<u8> {
     [&key.to_be_bytes()[..], &version.to_be_bytes(), &[0, 0, 0, 7, 0xff, 0xff, 0], body].concat()
 }
 
@@ -48,7 +48,7 @@ fn response(stream: &mut TcpStream) -> Option<Vec<u8>> {
     Some(bytes)
 }
 
-fn ask(stream: &mut TcpStream, request: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn ask(stream: &mut TcpStream, request: &[u8]) -> Option<Vec<u8>> {
     stream.write_all(&[&(request.len() as u32).to_be_bytes(), request].concat()).ok()?;
     response(stream)
 }
@@ -105,12 +105,16 @@ fn truncated_and_malformed_requests_cause_no_panic() {
 }
 
 #[test]
-fn a_request_without_a_topic_or_of_a_newer_version_gets_an_error_code() {
+fn a_request_without_a_topic_of_another_cluster_or_of_a_newer_version_gets_an_error_code() {
     let Some(quorum) = one_voter(NO_TIMEOUT) else { return };
     let mut stream = quorum.connect(0);
 
     let invalid = ask(&mut stream, &request(VOTE, 2, &[0, 0, 0, 0, 0, 1, 0])).unwrap();
     assert_eq!(invalid[..7], [0, 0, 0, 7, 0, 0, 42]);
+
+    let of_cluster_x = [b"\x02x", &BEFORE_PARTITION[1..], &[0; 56], &[1, 0, 0, 0]].concat();
+    let foreign = ask(&mut stream, &request(VOTE, 2, &of_cluster_x)).unwrap();
+    assert_eq!(foreign, [0, 0, 0, 7, 0, 0, 104, 1, 0]);
 
     let unsupported = ask(&mut stream, &request(API_VERSIONS, 99, &[])).unwrap();
     assert_eq!(unsupported[..6], [0, 0, 0, 7, 0, 35]);
@@ -136,7 +140,7 @@ fn slow_and_silent_connections_are_closed() {
 fn connections_above_the_limit_are_closed_until_one_ends() {
     let Some(quorum) = one_voter("max.connections=1") else { return };
     // By now it has searched for a leader, which must not have taken the only connection.
-    quorum.node_that_says("cannot fetch");
+    quorum.node_that_says("no answer from node");
     let mut first = quorum.connect(0);
 
     assert!(ask(&mut first, &api_versions()).is_some());

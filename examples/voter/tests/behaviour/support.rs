@@ -18,6 +18,7 @@ use tokio::net::TcpSocket;
 pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
 pub(crate) const NODES: [usize; 3] = [0, 1, 2];
+pub(crate) const CLUSTER_ID: &str = "Q3Bu0TqZTxKyZfXkL9b2Hg";
 
 pub(crate) struct Quorum {
     dir: TempDir,
@@ -45,7 +46,7 @@ impl Quorum {
 
     pub(crate) fn format_request(&self, node: usize) -> FormatRequest {
         let settings = Settings::read(self.path(node, "properties")).unwrap();
-        FormatRequest::new(NodeConfig::from_settings(&settings).unwrap(), "Q3Bu0TqZTxKyZfXkL9b2Hg")
+        FormatRequest::new(NodeConfig::from_settings(&settings).unwrap(), CLUSTER_ID)
     }
 
     /// Writes the usual configuration, and then `lines`.
