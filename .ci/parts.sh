@@ -75,7 +75,7 @@ engine_parts() {
     part raft-power-cuts evening,more 10 "50 seeds with a power cut at each restart; it finds a missing sync" \
         with "SEEDS=$(seeds 1 50)" tests/kafka-node/run 'power-cuts/*'
     part raft-live evening 12 "Kafka's controllers run on the engine through 50 kills" tests/kafka-node/run live
-    part voter-roles evening 9 "The example voter follows Kafka's controllers, leads them, begins their cluster, and resigns on a hung disk" voter 'live/[!k]*'
+    part voter-roles evening 11 "The example voter takes each role among Kafka's controllers; Kafka runs on a quorum that we upgraded" voter 'live/[!k]*'
     part voter-kills evening,more 8 "A quorum of the example voter and Kafka's controllers loses no topic in 50 kills" voter live/kills
 
     part instructions evening 15 "Decode, encode, and append stay within their instructions" instructions

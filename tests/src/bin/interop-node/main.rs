@@ -14,6 +14,8 @@
 //! - `join PROPERTIES CONTROLLER...`: starts a node that was never formatted, and asks these controllers for its cluster id.
 //! - `lead CONFIG STEP...`: leads the next epoch as the only voter, prints its log end, and holds the directory. A step is a number of new
 //!   topics with 100 partitions, `clean` (a snapshot replaces the log), or `serve` (answers observers from now on).
+//! - `grow CONFIG...`: runs these nodes, upgrades their static quorum, adds the last node as a voter, and
+//!   prints the voters.
 //! - `same-bytes DIR DIR END`: compares the batches of two logs up to this offset, and prints the number of equal bytes.
 //! - `judge DIR --differences FILE --seeds FIRST..END --operations COUNT -- KAFKA...`: runs random operations through
 //!   kraftlog and through Kafka's log class, which the command KAFKA drives, and compares them.
@@ -25,6 +27,7 @@ mod args;
 mod compact;
 mod fits;
 mod follow;
+mod grow;
 mod histories;
 mod join;
 mod judge;
@@ -93,6 +96,7 @@ fn run(command: &Command) -> Result<(), Box<dyn Error>> {
             follow::diverge((ours, NodeId(log.node)), (theirs, NodeId(voter.node)))
         }),
         Command::Fits { dir } => Ok(fits::write(dir)?),
+        Command::Grow { configs } => print(&grow::grow(configs)?),
         Command::Histories { dir } => Ok(histories::write(dir)?),
         Command::Lead { config, steps } => {
             let leader = lead::lead(config, steps)?;
