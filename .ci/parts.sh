@@ -329,7 +329,7 @@ instructions() {
 features() {
     local choice
     share_openssl
-    for choice in kraftlog-codecs/{,gzip,snappy,lz4,zstd} kraftlog-io/{,uring,testing,sim} kraftlog/{,uring,sim,metrics,loader,image} \
+    for choice in kraftlog-codecs/{,gzip,snappy,lz4,zstd,serde} kraftlog-io/{,uring,testing,sim} kraftlog/{,uring,sim,metrics,serde,loader,image} \
         $(each_feature kraftlog-core engine/core) kraftlog-tools/{,loader,image} kraftlog-backup/ kraftlog-cli/{,observe}; do
         CARGO_INCREMENTAL=0 cargo check --locked --target-dir "$TARGET_DIR/features" -p "${choice%/*}" --no-default-features --features "${choice#*/}"
     done

@@ -25,7 +25,7 @@ pub(crate) struct Replicas {
 /// A voter or an observer that has fetched; see `Leadership::replicas`.
 ///
 /// Times are in milliseconds since 1970, by the clock of the leader. In an idle cluster, a sound replica
-/// fetches twice a second.
+/// fetches at least twice a second.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 #[cfg_attr(not(feature = "loader"), allow(unreachable_pub, reason = "the module `quorum` exports it"))]

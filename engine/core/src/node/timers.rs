@@ -66,9 +66,8 @@ impl Timers {
         ]
     }
 
-    /// How long a leader holds a fetch without news: Kafka's 500 ms, or less with shorter timeouts.
-    #[cfg(feature = "loader")]
-    pub(crate) fn fetch_wait(&self) -> Duration {
+    /// How long a leader holds a fetch without new records: Kafka's 500 ms, or less with shorter timeouts.
+    pub fn fetch_wait(&self) -> Duration {
         Duration::from_millis(500).min(self.fetch_timeout / 4).min(self.request_timeout / 4)
     }
 }

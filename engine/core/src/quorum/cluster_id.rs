@@ -73,6 +73,6 @@ impl Leadership {
         let member = self.member();
         let id = member.cluster_id().get().ok_or(QuorumError::NoClusterId { node: member.id() })?;
 
-        draft.upgrade(self.term(), version, &id)
+        draft.upgrade_metadata_version(self.term(), version, &id)
     }
 }

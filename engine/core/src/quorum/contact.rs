@@ -1,7 +1,7 @@
 //! What a node remembers of its messages with the others since its start, and of its troubles. No I/O.
 
 use super::error::QuorumError;
-use super::tenure::Tenure;
+use super::leader_state::LeaderState;
 use crate::contents::observed::View;
 use crate::values::ids::{Endpoint, Epoch, Leader};
 use std::collections::VecDeque;
@@ -33,7 +33,7 @@ pub(super) struct Contact {
 #[derive(Default, Clone)]
 pub(super) struct News {
     /// The newest one. Waiting tasks are woken at its begin, and when it becomes active.
-    pub(super) leadership: Weak<Tenure>,
+    pub(super) leadership: Weak<LeaderState>,
     /// The leader of this epoch has resigned, and this node should campaign after this pause.
     pub(super) turn: Option<(Epoch, Duration)>,
 }

@@ -57,7 +57,7 @@ impl Draft {
     }
 
     /// As [`append`](Draft::append), for a metadata.version that the rules of a Kafka controller refuse.
-    pub(super) fn upgrade(
+    pub(super) fn upgrade_metadata_version(
         &mut self,
         term: &Term,
         to: MetadataVersion,

@@ -8,7 +8,8 @@ use crate::values::ids::{Endpoint, NodeId, Voter};
 use std::collections::BTreeSet;
 
 impl Member {
-    /// The addresses of this controller, for [`add_voter`](super::Leadership::add_voter). A listener without a host is left out.
+    /// The addresses of this controller, as the others use them, and as
+    /// [`add_voter`](super::Leadership::add_voter) takes them. A listener without a host is left out.
     pub fn endpoints(&self) -> Vec<Endpoint> {
         let endpoint = |Listener { name, host, port }| {
             Some(Endpoint { name, host: host?, port: port.try_into().ok()?, ..Endpoint::default() })

@@ -17,7 +17,7 @@ use std::time::Duration;
 pub enum QuorumError {
     #[error(
         "this node does not lead epoch {epoch} any more, after {}; the next leader may commit or remove the records that still waited",
-        if cause.is_some() { "a failed append" } else { "a newer epoch, a failed `check_quorum`, a resignation, or the drop of its `Leadership`" }
+        if cause.is_some() { "a failed append" } else { "a newer epoch, the loss of its majority or disk, a resignation, or the drop of its `Leadership`" }
     )]
     #[non_exhaustive]
     Ended {
@@ -27,12 +27,12 @@ pub enum QuorumError {
         cause: Option<Arc<AppendError>>,
     },
     #[error(
-        "this node has stopped leading epoch {epoch}, because no majority has fetched since the election or the last `check_quorum`"
+        "this node has stopped leading epoch {epoch}, because no majority has fetched since the election or its last check"
     )]
     #[non_exhaustive]
     NoMajority { epoch: Epoch },
     #[error(
-        "the leader of epoch {epoch} is handing over, so these records were not appended; ask the next leader"
+        "the leader of epoch {epoch} is handing over, so this call has changed nothing; ask the next leader"
     )]
     #[non_exhaustive]
     HandingOver { epoch: Epoch },
@@ -63,7 +63,7 @@ pub enum QuorumError {
     #[non_exhaustive]
     NeedsAllVoters { missing: Vec<NodeId> },
     #[error(
-        "the leader knows another node as the voter {node}; give each node its own id. If that was this node with its old disk, wait for two calls of the leader's `check_quorum`"
+        "the leader knows another node as the voter {node}; give each node its own id. If that was this node with its old disk, wait for two checks of the leader, by default six seconds"
     )]
     #[non_exhaustive]
     DuplicateVoter { node: NodeId },
@@ -149,7 +149,7 @@ pub enum QuorumError {
     #[non_exhaustive]
     NoDirectory { node: NodeId },
     #[error(
-        "node {node} has not caught up with this leader in this directory; let it follow first, and try again"
+        "node {node} has not caught up with this leader in this directory; check that it runs and has the id of this cluster, let it follow, and try again"
     )]
     #[non_exhaustive]
     NotFetching { node: NodeId },
@@ -228,7 +228,7 @@ pub enum QuorumError {
     #[error("this node runs already; call `run` only once at a time")]
     Running,
     #[error(
-        "no leader serves this observer; check that the voters run, and that this node has their addresses"
+        "no leader serves this observer; check that the voters run and have a leader, and that this node has their addresses"
     )]
     NoLeader,
     #[error("this node could not {step}, and tries again: {error:#}")]

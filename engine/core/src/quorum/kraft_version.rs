@@ -23,8 +23,9 @@ impl Leadership {
     /// [change its voters](Leadership::add_voter). **There is no way back.** In a dynamic quorum, the call
     /// changes nothing.
     ///
-    /// It first waits for a new fetch of **each** voter, to learn its directory id. The voters get the
-    /// addresses that the configuration of this leader has for them. After the commit, replace the static
+    /// It first waits for a new fetch of **each** voter, to learn its directory id. The leader stores its
+    /// own listeners, and for the others the addresses in its configuration. **Each node must be able to use
+    /// these**; [`update_voter`](Leadership::update_voter) corrects one. After the commit, replace the static
     /// voters by bootstrap servers in the configuration of each node.
     ///
     /// # Errors
@@ -34,22 +35,22 @@ impl Leadership {
     /// # Cancel safety
     /// Dropping the future changes nothing.
     pub async fn upgrade_kraft_version(&self) -> Result<Commit, EngineError> {
-        if let Some(commit) = self.with_draft(|draft| self.check_upgrade(draft))? {
+        if let Some(commit) = self.with_draft(|draft| Ok(self.earlier_upgrade(draft)))? {
             return Ok(commit);
         }
 
-        let mut others: Vec<ReplicaKey> = self.member().voters().iter().map(ReplicaKey::from).collect();
-        others.retain(|voter| voter.id != self.member().id());
-        let heard = try_join_all(others.into_iter().map(|voter| self.wait_for_fetch(voter))).await;
+        let heard =
+            try_join_all(self.other_voters().into_iter().map(|voter| self.wait_for_fetch(voter))).await;
 
         self.with_draft(|draft| {
             // Another call may have been faster.
-            if let Some(commit) = self.check_upgrade(draft)? {
+            if let Some(commit) = self.earlier_upgrade(draft) {
                 return Ok(commit);
             }
+            check_support(draft.image(), Feature::KRaftVersion.name(), DYNAMIC)?;
             heard?;
 
-            let voters = self.member().voters().into_iter().map(|voter| self.with_directory(voter));
+            let voters = self.member().voters().into_iter().map(|voter| self.dynamic_entry(voter));
             let voters = voters.collect::<Result<_, _>>()?;
             self.term().with_replicas(|replicas, _| replicas.expect_upgrade())?;
 
@@ -58,21 +59,19 @@ impl Leadership {
         })
     }
 
-    /// Returns a commit if the upgrade is appended already.
-    fn check_upgrade(&self, draft: &Draft) -> Result<Option<Commit>, EngineError> {
-        if self.member().kraft_version() >= DYNAMIC || draft.voters_end > Offset::ZERO {
-            return Ok(Some(Commit { term: self.term().clone(), end: draft.end() }));
-        }
-        check_support(draft.image(), Feature::KRaftVersion.name(), DYNAMIC)?;
-        Ok(None)
+    fn earlier_upgrade(&self, draft: &Draft) -> Option<Commit> {
+        // The log does not know a batch that is only queued. No other change of static voters is possible.
+        let is_appended = self.member().kraft_version() >= DYNAMIC || draft.voters_end > Offset::ZERO;
+        is_appended.then(|| Commit { term: self.term().clone(), end: draft.end() })
     }
 
-    fn with_directory(&self, voter: Voter) -> Result<Voter, EngineError> {
-        let (key, own) = (ReplicaKey::from(&voter), self.member().key());
-        let known = if key.id == own.id {
-            Some(own.directory_id)
+    fn dynamic_entry(&self, voter: Voter) -> Result<Voter, EngineError> {
+        let (member, key) = (self.member(), ReplicaKey::from(&voter));
+        let (voter, known) = if key.id == member.id() {
+            // Its own entry among its static voters may be a name that only its machine knows.
+            (member.configured_entry().unwrap_or(voter), Some(member.key().directory_id))
         } else {
-            self.term().with_replicas(|replicas, _| replicas.directory_of(key))?
+            (voter, self.term().with_replicas(|replicas, _| replicas.directory_of(key))?)
         };
 
         let directory_id = known.ok_or(QuorumError::NotFetching { node: key.id })?;

@@ -2,9 +2,9 @@
 
 use super::draft::Draft;
 use super::error::QuorumError;
+use super::leader_state::{Checks, LeaderState, Phase};
 use super::member::{Candidacy, Member};
 use super::messages::{BeginEpochRequest, EndEpochRequest};
-use super::tenure::{Checks, Phase, Tenure};
 use super::term::Term;
 use crate::contents::log::Ends;
 use crate::contents::replicas::{Replica, Replicas};
@@ -33,7 +33,7 @@ use std::sync::Arc;
 #[derive(Clone)]
 #[must_use = "a leadership that is dropped ends"]
 pub struct Leadership {
-    inner: Arc<Tenure>,
+    inner: Arc<LeaderState>,
     member: Member,
 }
 
@@ -85,7 +85,7 @@ impl Leadership {
         log.start_counting(Replicas::new(epoch, member.key()));
 
         // From here on, an error or a dropped future ends the term.
-        let inner = Arc::new(Tenure::new(Term { log: log.clone(), epoch }));
+        let inner = Arc::new(LeaderState::new(Term { log: log.clone(), epoch }));
         let Ends { end, high_watermark, .. } = log.ends();
         if let Err(error) = log.become_leader(epoch, &own_entry, granting).await {
             return if log.has_passed(epoch) { Ok(None) } else { Err(error.into()) };
@@ -117,11 +117,8 @@ impl Leadership {
     pub async fn activate(&self) -> Result<(), EngineError> {
         let _only_activation = self.inner.activation.lock().await;
         if matches!(*self.inner.phase.lock(), Phase::Elected) {
-            // The loader may be repeating a read, and knows nothing of the term.
-            let draft = match select(pin!(self.first_draft()), pin!(self.ended())).await {
-                Either::Left((draft, _)) => draft.map_err(|error| self.term().end_after(error))?,
-                Either::Right((reason, _)) => return Err(reason),
-            };
+            let draft = self.unless_ended(pin!(self.first_draft())).await?;
+            let draft = draft.map_err(|error| self.term().end_after(error))?;
             if let phase @ Phase::Elected = &mut *self.inner.phase.lock() {
                 *phase = Phase::Active(Box::new(draft));
             }
@@ -160,18 +157,17 @@ impl Leadership {
         Ok(Commit { term: self.term().clone(), end })
     }
 
-    /// The requests for the voters that have not fetched since the last call. Send them at once after the election, and then every second.
-    /// Give their answers to [`Member::learn`]. There are none after the end of the leadership.
+    /// The requests for the voters that have not fetched since the last call. Only a loop of your own needs them.
+    /// It sends them at once after the election, and then every second.
+    /// It gives their answers to [`Member::learn`]. There are none after the end of the leadership.
     #[must_use = "send these requests"]
     pub fn announcements(&self) -> Vec<BeginEpochRequest> {
         let silent = self.term().with_replicas(Replicas::take_silent).unwrap_or_default();
-
-        let request =
-            |voter| BeginEpochRequest { cluster: self.member().cluster(), voter, leader: self.leader() };
-        silent.into_iter().map(request).collect()
+        silent.into_iter().map(|voter| self.announcement(voter)).collect()
     }
 
-    /// Ends a leadership that cannot commit. Call it every three seconds, as Kafka does. Without it, the
+    /// Ends a leadership that cannot commit. [`Member::run`] calls it, and a further call could end a sound
+    /// leadership. A loop of your own calls it every three seconds, as Kafka does. Without it, the
     /// clients of such a leader wait for ever. An only voter passes each check.
     ///
     /// It fails if, since the last call or the election:
@@ -217,7 +213,7 @@ impl Leadership {
     /// client is left without an answer, and the first successor has the whole log, so that it can be elected at once.
     ///
     /// # Cancel safety
-    /// Appends stay refused. Call it again, or resign.
+    /// Appends stay refused. Call it again, or resign. [`Member::run`] resigns at its second check.
     pub async fn hand_over(&self, timer: impl Future<Output = ()>) -> EndEpochRequest {
         *self.inner.phase.lock() = Phase::HandingOver;
 
@@ -266,13 +262,38 @@ impl Leadership {
         }
     }
 
+    /// For a wait on the loader, which may be repeating a read, and knows nothing of the term.
+    pub(super) async fn unless_ended<T>(&self, work: impl Future<Output = T>) -> Result<T, EngineError> {
+        match select(pin!(work), pin!(self.ended())).await {
+            Either::Left((result, _)) => Ok(result),
+            Either::Right((reason, _)) => Err(reason),
+        }
+    }
+
+    pub(super) fn is_handing_over(&self) -> bool {
+        matches!(*self.inner.phase.lock(), Phase::HandingOver)
+    }
+
+    /// `None` unless it has ended with [`resign`](Leadership::resign).
+    pub(super) fn resignation(&self) -> Option<EndEpochRequest> {
+        self.inner.resignation.get().cloned()
+    }
+
+    pub(super) fn announcement(&self, voter: ReplicaKey) -> BeginEpochRequest {
+        BeginEpochRequest { cluster: self.member().cluster(), voter, leader: self.leader() }
+    }
+
+    pub(super) fn other_voters(&self) -> Vec<ReplicaKey> {
+        let voters = self.member().voters();
+        voters.iter().map(ReplicaKey::from).filter(|voter| voter.id != self.member().id()).collect()
+    }
+
     fn leader(&self) -> Leader {
         Leader { node: self.member().id(), epoch: self.epoch() }
     }
 
     fn successors(&self) -> Vec<ReplicaKey> {
-        let mut successors: Vec<ReplicaKey> = self.member().voters().iter().map(ReplicaKey::from).collect();
-        successors.retain(|voter| voter.id != self.member().id());
+        let mut successors = self.other_voters();
         // After the end, nothing is known of their logs, and any order will do.
         let _ = self
             .term()

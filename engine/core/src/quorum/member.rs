@@ -110,7 +110,7 @@ impl Member {
 
         let member = Member { inner: Arc::new(inner) };
         member.mark_what_was_lost().await?;
-        member.warn_if_voter_lacks_cluster_id();
+        member.warn_of_configuration();
         Ok(member)
     }
 
@@ -223,14 +223,6 @@ impl Member {
         }
     }
 
-    /// `cluster_id.rs` says why this is no refusal.
-    fn warn_if_voter_lacks_cluster_id(&self) {
-        if self.inner.cluster_id.get().is_none() && self.is_voter() {
-            let text = "this voter has no cluster id, so it votes in any cluster; call `learn_cluster_id`";
-            self.warn_once(text.to_owned());
-        }
-    }
-
     pub(super) async fn wait_for_news<T>(&self, find: impl FnMut(News) -> Option<T>) -> T {
         self.inner.news.wait(find).await.expect("the news are never closed")
     }
@@ -291,7 +283,7 @@ impl Member {
             return Ok(());
         }
 
-        self.warn_if_voter_lacks_cluster_id();
+        self.warn_of_configuration();
         self.inner.contact.lock().hear_of(epoch);
         self.mark_before_first_epoch().await?;
         match self.log().change_vote(epoch, leader.map_or(VoteChange::Enter, VoteChange::Follow)).await {

@@ -103,7 +103,7 @@ pub struct BeginEpochRequest {
 /// Kafka's EndQuorumEpoch request: the sender has resigned. It goes to each of the successors.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
-#[must_use = "send it to its successors; otherwise they wait for their timers"]
+#[must_use = "without `Member::run`, send it to its successors, so that they need not wait for their timers"]
 pub struct EndEpochRequest {
     /// The cluster of the sender.
     pub cluster: Cluster,
@@ -185,7 +185,8 @@ pub enum FetchReply {
 pub struct Answer<R, T = ()> {
     /// The request. If your network does not send it back, it must pair each answer with exactly the request that has caused it.
     pub request: R,
-    /// The node that answers. Kafka's responses lack this field, so there it is the node at the other end of the connection.
+    /// The node that answers. Kafka's responses lack this field, so there it is the node at the other end of the connection,
+    /// or -1 for a bootstrap server.
     pub from: NodeId,
     /// The epoch of the node that answers.
     pub epoch: Epoch,

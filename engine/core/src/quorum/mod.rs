@@ -6,8 +6,8 @@
 //! | [`Leadership`] | While the node leads: appends, linearizable reads, and changes of the voters. |
 //! | [`Subscription`] | The committed records, on any node. |
 //!
-//! [`Follower`], [`Member::campaign`], and the `answer_*` calls are the steps of `run` and `answer`. Only a
-//! loop of your own needs them.
+//! [`Follower`] and [`Member::campaign`] are steps of `run`. Only a loop of your own needs them. The `answer_*`
+//! calls are those of `answer`, without the addresses of the leader, which a dynamic quorum needs.
 //!
 //! A [`Request`] and its [`Response`] are plain values with the fields of Kafka's messages. With the feature
 //! `serde`, they have `Serialize` and `Deserialize`. Your network may lose, delay, and
@@ -15,8 +15,8 @@
 //!
 //! `docs/embedding.md` in the repository leads from a first program to a voter in a quorum of Kafka controllers.
 //!
-//! The caller's thread runs this module, and all futures are `Send`. It has no timer, thread, or socket of its own. Epoch, vote, voters,
-//! and offsets are those of the log.
+//! The caller's thread runs this module. Its futures are `Send` if their arguments are. It has no thread or
+//! socket of its own. Epoch, vote, voters, and offsets are those of the log.
 
 // It takes no lock of the log itself: `log/leader_steps.rs` and `log/member_steps.rs` have the steps for that.
 // A leadership may call the log while it has locked its phase, its checks, or the setbacks.
@@ -32,6 +32,7 @@ mod error;
 mod fetches;
 mod follower;
 mod kraft_version;
+mod leader_state;
 mod leadership;
 mod lost_log;
 mod member;
@@ -45,7 +46,7 @@ mod run;
 mod setbacks;
 mod slow_disks;
 mod subscription;
-mod tenure;
+mod suspicions;
 mod term;
 mod voter_changes;
 mod voting;

@@ -8,9 +8,9 @@
 //! for both if it has stepped down because of a disk before. The first quick commit ends each grace.
 
 use super::error::QuorumError;
+use super::leader_state::{Checks, Moment};
 use super::member::Member;
 use super::slow_disks::{SLOW_WRITE, WAIT_MAX, WRITES_OF_ELECTION};
-use super::tenure::{Checks, Moment};
 use super::term::Term;
 use crate::error::EngineError;
 use crate::values::ids::Offset;

@@ -7,8 +7,12 @@
 //! A read first waits for the records that are queued. So the reads that come during one commit share the
 //! next record, and they append none if another client has.
 
+use super::draft::Draft;
 use super::leadership::Leadership;
 use crate::error::EngineError;
+use crate::sync::turn::let_others_run;
+use crate::values::error::ErrorKind;
+use crate::values::ids::Offset;
 use kraftlog_codecs::metadata::NoOpRecord;
 use kraftlog_image::Image;
 
@@ -28,20 +32,28 @@ impl Leadership {
     pub async fn read(&self) -> Result<Image, EngineError> {
         let term = self.term();
         let end = self.with_draft(|draft| Ok(draft.end()))?;
+        let_others_run().await;
         term.committed(end).await?;
 
-        let proof = self.with_draft(|draft| {
-            if draft.end() > end {
-                Ok(end + 1)
-            } else if self.member().is_only_voter() {
-                // That voter set is committed, so nobody else can be elected.
-                Ok(end)
-            } else {
-                draft.append(term, &[NoOpRecord::default().into()])
+        let proof = loop {
+            match self.with_draft(|draft| self.end_of_proof(draft, end)) {
+                Err(error) if error.kind() == ErrorKind::Retry => self.room().await?,
+                proof => break proof?,
             }
-        })?;
+        };
         term.committed(proof).await?;
+        self.unless_ended(self.member().loader().wait_for(end)).await?.map_err(Into::into)
+    }
 
-        Ok(self.member().loader().wait_for(end).await?)
+    /// What must be committed for a read that has begun at `end`. The records below `end` are.
+    fn end_of_proof(&self, draft: &mut Draft, end: Offset) -> Result<Offset, EngineError> {
+        if draft.end() > end {
+            Ok(end + 1)
+        } else if self.member().is_only_voter() {
+            // That voter set is committed, so nobody else can be elected.
+            Ok(end)
+        } else {
+            draft.append(self.term(), &[NoOpRecord::default().into()])
+        }
     }
 }

@@ -20,7 +20,8 @@ impl Leadership {
     /// recognized only after it has registered.
     ///
     /// The added voter counts in each majority, also for this change. So the call first waits for a new fetch in which the node has all records that
-    /// were committed at the call. The second [`check_quorum`](Leadership::check_quorum) ends that wait.
+    /// were committed at the call. The second [`check_quorum`](Leadership::check_quorum) ends that wait,
+    /// by default within six seconds.
     ///
     /// # Errors
     /// `Retry` until the last change is committed, and if the node has not caught up or has no
@@ -77,7 +78,8 @@ impl Leadership {
     /// Removes a voter. It does not count any more, not even for this change. It can still follow.
     ///
     /// The call first waits for new fetches of a majority of the remaining voters. If they are silent, the second
-    /// [`check_quorum`](Leadership::check_quorum) ends that wait.
+    /// [`check_quorum`](Leadership::check_quorum) ends that wait,
+    /// by default within six seconds.
     ///
     /// # Errors
     /// `Retry` until the last change is committed, and if too few of the remaining voters follow this leader. The quorum is static, or the node

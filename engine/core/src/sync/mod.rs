@@ -13,6 +13,8 @@ pub(crate) mod on_lane;
 pub(crate) mod oneshot;
 pub(crate) mod queue;
 pub(crate) mod running;
+#[cfg(feature = "loader")]
+pub(crate) mod turn;
 
 #[cfg(not(all(test, loom)))]
 pub(crate) use parking_lot::Mutex;

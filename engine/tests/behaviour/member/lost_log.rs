@@ -1,14 +1,13 @@
 //! An only voter with the partition of a topic beside its log.
 
 use super::nodes::{CLUSTER, compact, refusal, topic};
-use futures_util::FutureExt;
 use kraftlog::codecs::metadata::{ArrayBuf, MetadataRecord, PartitionRecord, RemoveTopicRecord};
 use kraftlog::codecs::uuid::Uuid;
 use kraftlog::io::rt::block_on;
 use kraftlog::prelude::*;
 use kraftlog::quorum::QuorumError;
 use std::fs;
-use std::future::{pending, ready};
+use std::future::ready;
 use std::path::Path;
 use std::time::Duration;
 
@@ -29,8 +28,8 @@ fn an_only_voter_without_records_does_not_lead_beside_a_partition_in_use() -> Re
         let member = Member::start(config).await?;
         let refused = refusal(member.lead_alone().await);
         assert!(matches!(refused, QuorumError::LostLog { partition, .. } if partition.ends_with("orders-0")));
-        let sleep = |time: Duration| if time.is_zero() { ready(()).boxed() } else { pending().boxed() };
-        let running = member.run(|_, _| ready(Err("no network")), sleep, pending::<()>());
+        let sleep = |time| member.unchecked_log().rt().sleep(time);
+        let running = member.run(|_, _| ready(Err("no network")), sleep, sleep(Duration::from_secs(60)));
         assert!(matches!(refusal(running.await), QuorumError::LostLog { .. }));
         assert_eq!((member.election().epoch, member.ends().end), (Epoch::ZERO, Offset::ZERO));
 

@@ -22,7 +22,6 @@ pub(super) async fn ask(peers: &Peers, to: &Peer, request: FetchRequest) -> Resu
         }
     };
 
-    let wait = WAIT_MAX.min(peers.timers.fetch_timeout / 4).min(peers.timers.request_timeout / 4);
     let partition = asked::FetchPartition::default()
         .with_current_leader_epoch(request.epoch.0)
         .with_last_fetched_epoch(position.epoch.0)
@@ -32,7 +31,7 @@ pub(super) async fn ask(peers: &Peers, to: &Peer, request: FetchRequest) -> Resu
     let message = Request::of(partition)
         .with_cluster_id(fields::cluster_id(&request.cluster))
         .with_replica_state(asked::ReplicaState::default().with_replica_id(request.replica.id.0.into()))
-        .with_max_wait_ms(wait.as_millis().try_into()?)
+        .with_max_wait_ms(peers.timers.fetch_wait().as_millis().try_into()?)
         .with_max_bytes(request.bytes_max.try_into()?);
 
     let response = peers.call(to, message, VERSION).await?;

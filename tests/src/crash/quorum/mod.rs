@@ -15,7 +15,8 @@
 //! transactions open.
 //!
 //! In these histories, a thread that blocks for 30 real seconds counts as a deadlock. They have limits. Tasks switch only at awaits; the
-//! loom models of the engine cover threads. A disk call fails only for lack of space, and never during a start. No node loses its disk or is
+//! loom models of the engine cover threads. A disk call fails only for lack of space, and never during a start. Messages go by ids, not by addresses.
+//! No node loses its disk or is
 //! a broker. A node that has lost its last snapshot does not start again.
 
 mod cluster;

@@ -1,128 +1,141 @@
 //! The timer and the campaigns of a node that does not lead. Its fetches continue meanwhile.
 //!
-//! The timer begins again when the leader serves a fetch, and when the node stores a vote or a new leader. A
+//! The timer begins again when the leader serves a fetch, and when the election of the node changes. A
 //! repeated announcement does not count, because the node may be unable to fetch from its sender.
 
+use super::context::{Calls, Context, first_of};
 use super::fetching::Fetcher;
-use super::network::{Calls, Network, first_of};
 use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
 use crate::quorum::leadership::Leadership;
-use crate::quorum::member::Member;
 use crate::quorum::messages::{Answer, Request, Response, VoteRequest};
 use crate::values::election::Election;
+use crate::values::ids::NodeId;
 use futures_util::future::{Either, select};
 use std::pin::pin;
-use std::sync::Weak;
 use std::time::Duration;
 
 /// How long a node waits for a leader after its start.
-pub(super) fn first_patience(network: &Network<impl Calls>) -> Duration {
-    let member = &network.member;
+pub(super) fn first_timeout(context: &Context<impl Calls>) -> Duration {
+    let member = &context.member;
 
     // One that is new may replace the disk of a voter, so the leader of that quorum must get time to say so.
     if member.is_only_voter() && !member.is_new_voter() {
         return Duration::ZERO;
     }
-    patience_in(network, member.election())
+    timeout_in(context, member.election())
 }
 
 /// Two candidates that have split the votes try again at different times.
-pub(super) fn election_patience(network: &Network<impl Calls>) -> Duration {
-    network.timers.election_timeout + network.random_time(network.timers.election_timeout)
+pub(super) fn random_timeout(context: &Context<impl Calls>) -> Duration {
+    let fraction = context.member.log().rt().random() as f64 / u64::MAX as f64;
+    context.timers.election_timeout.mul_f64(1.0 + fraction)
 }
 
 pub(super) async fn until_elected(
-    network: &Network<impl Calls>,
+    context: &Context<impl Calls>,
     mut fetcher: Fetcher,
-    mut patience: Duration,
+    mut timeout: Duration,
 ) -> Result<Leadership, EngineError> {
     loop {
-        match select(pin!(fetcher.until_served(network)), pin!(campaigns(network, patience))).await {
+        match select(pin!(fetcher.until_served(context)), pin!(campaigns(context, timeout))).await {
             Either::Left((served, _)) => served?,
             Either::Right((elected, _)) => return elected,
         }
-        patience = network.timers.fetch_timeout;
+        timeout = context.timers.fetch_timeout;
     }
 }
 
-async fn campaigns(network: &Network<impl Calls>, mut patience: Duration) -> Result<Leadership, EngineError> {
-    let member = &network.member;
+async fn campaigns(context: &Context<impl Calls>, mut timeout: Duration) -> Result<Leadership, EngineError> {
+    let member = &context.member;
     loop {
         // The program may have begun a leadership itself, as with `lead_alone`.
         let begun = member.wait_for_news(|_| member.lasting_leadership());
-        match select(pin!(begun), pin!(wait_for_turn(network, patience))).await {
+        match select(pin!(begun), pin!(wait_for_turn(context, timeout))).await {
             Either::Left((leadership, _)) => return Ok(leadership),
             Either::Right((waited, _)) => waited?,
         }
 
-        if member.is_voter() {
-            // Each served fetch begins this function again, so its rare and large part has a box.
-            match Box::pin(member.campaign(|request| ask_for_vote(network, request))).await {
-                Ok(Some(leadership)) => return Ok(leadership),
-                Ok(None) => {}
-                Err(error) => network.tolerate_as_leader("campaign", error)?,
-            }
-        } else if member.obstacle().is_none() {
-            member.note_obstacle(QuorumError::NoLeader);
+        // As in Kafka, the timer of the next campaign begins with this one, and also limits its requests.
+        let (limit, begun) = (random_timeout(context), member.log().rt().monotonic());
+        let (before, turn) = (member.election(), member.inner.news.view().turn);
+
+        // Boxed, because this future is built again after each fetch.
+        if let Some(leadership) = Box::pin(campaign(context, limit)).await? {
+            return Ok(leadership);
         }
-        patience = election_patience(network);
+
+        // A resignation gives only one turn.
+        member.inner.news.change_quietly(|news| news.turn.take_if(|newest| Some(*newest) == turn));
+        let after = member.election();
+        let is_candidate = after.leader.is_none() && after.vote.is_some_and(|vote| vote.id == member.id());
+        timeout = if after == before || is_candidate {
+            limit.saturating_sub(member.log().rt().monotonic().saturating_sub(begun))
+        } else {
+            timeout_in(context, after)
+        };
     }
 }
 
-async fn wait_for_turn(network: &Network<impl Calls>, mut patience: Duration) -> Result<(), EngineError> {
-    let member = &network.member;
+/// An observer only notes that it has no leader.
+async fn campaign(context: &Context<impl Calls>, limit: Duration) -> Result<Option<Leadership>, EngineError> {
+    let member = &context.member;
+    if !member.is_voter() {
+        member.note_obstacle(member.obstacle().unwrap_or(QuorumError::NoLeader));
+        return Ok(None);
+    }
+
+    let elected = member.campaign(|request| ask_for_vote(context, request, limit)).await;
+    elected.or_else(|error| context.tolerate_as_leader("campaign", error).map(|()| None))
+}
+
+async fn wait_for_turn(context: &Context<impl Calls>, mut timeout: Duration) -> Result<(), EngineError> {
+    let member = &context.member;
     loop {
         let election = member.election();
-        let turn = first_of(after_silence(network, patience), after_resignation(network, election));
+        let turn = first_of(after_silence(context, timeout), after_resignation(context, election));
 
-        match select(pin!(new_vote_or_leader(member, election)), pin!(turn)).await {
-            Either::Left((changed, _)) => patience = patience_in(network, changed?),
+        match select(pin!(member.election_changed(election)), pin!(turn)).await {
+            Either::Left((changed, _)) => timeout = timeout_in(context, changed?),
             Either::Right(_) => return Ok(()),
         }
     }
 }
 
-async fn after_silence(network: &Network<impl Calls>, patience: Duration) {
-    network.sleep(patience).await;
+async fn after_silence(context: &Context<impl Calls>, timeout: Duration) {
+    context.sleep(timeout).await;
 
     // All followers of a busy leader notice its silence at the same moment, and would split the votes. So
-    // each grants pre-votes from now on, but asks for them a little later.
-    let heard = std::mem::replace(&mut network.member.inner.contact.lock().heard, Weak::new());
-    if heard.strong_count() > 0 {
-        network.sleep(network.random_time(network.timers.election_timeout / 4)).await;
+    // each grants pre-votes from now on, but they ask one after the other.
+    let member = &context.member;
+    if std::mem::take(&mut member.inner.contact.lock().heard).strong_count() > 0 {
+        let (mut followers, leader) = (member.voters(), member.election().leader);
+        followers.retain(|voter| Some(NodeId(voter.id)) != leader);
+
+        let place = followers.iter().filter(|voter| voter.id <= member.id().0).count();
+        let fraction = place as f64 / followers.len().max(1) as f64;
+        context.sleep((context.timers.election_timeout / 4).mul_f64(fraction)).await;
     }
 }
 
-/// Each resignation gives one turn. If that campaign is lost, the next one comes after the usual time.
-async fn after_resignation(network: &Network<impl Calls>, election: Election) {
-    let member = &network.member;
+async fn after_resignation(context: &Context<impl Calls>, election: Election) {
+    let member = &context.member;
     let (_, pause) =
         member.wait_for_news(|news| news.turn.filter(|(ended, _)| *ended == election.epoch)).await;
 
-    network.sleep(pause).await;
-    member.inner.news.change_quietly(|news| news.turn = None);
+    context.sleep(pause).await;
 }
 
-/// An epoch alone does not count, because a candidate that cannot win may raise it again and again.
-async fn new_vote_or_leader(member: &Member, mut seen: Election) -> Result<Election, EngineError> {
-    loop {
-        seen = member.election_changed(seen).await?;
-        if seen.vote.is_some() || seen.leader.is_some() {
-            return Ok(seen);
-        }
-    }
-}
-
-fn patience_in(network: &Network<impl Calls>, election: Election) -> Duration {
-    if election.leader.is_some() { network.timers.fetch_timeout } else { election_patience(network) }
+fn timeout_in(context: &Context<impl Calls>, election: Election) -> Duration {
+    if election.leader.is_some() { context.timers.fetch_timeout } else { random_timeout(context) }
 }
 
 async fn ask_for_vote(
-    network: &Network<impl Calls>,
+    context: &Context<impl Calls>,
     request: VoteRequest,
+    limit: Duration,
 ) -> Result<Answer<VoteRequest, bool>, ()> {
-    match network.ask_voter(request.voter.id, Request::Vote(request)).await {
+    match context.ask_voter(request.voter.id, Request::Vote(request), limit).await {
         Some(Response::Vote(answer)) => Ok(answer),
         _ => Err(()),
     }

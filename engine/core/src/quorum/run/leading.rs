@@ -1,32 +1,33 @@
 //! The timers of a leader, its activation, and its hand-over.
 
-use super::network::{Calls, Network, and_stay, first_of};
+use super::context::{Calls, Context, first_of};
 use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
 use crate::quorum::leadership::Leadership;
-use crate::quorum::messages::{BeginEpochRequest, EndEpochRequest, Request, Response};
+use crate::quorum::messages::{BeginEpochRequest, EndEpochRequest, Refusal, Request, Response};
 use crate::values::error::ErrorKind;
-use futures_util::future::{Either, join_all, select};
+use futures_util::future::{Either, join, join_all, select};
 use std::pin::pin;
+use std::time::Duration;
 
 /// As in Kafka, a check comes after one and a half fetch timeouts.
 const ANNOUNCEMENTS_PER_CHECK: u32 = 3;
 
 /// Ends a leadership with the loop. The program may still have clones, but nobody would check its majority.
-pub(super) struct Held(pub(super) Leadership);
+pub(super) struct EndOnDrop(pub(super) Leadership);
 
 /// Leads until the leadership ends or `stop` does. Returns the result of the loop, if that must end, too.
 pub(super) async fn lead(
-    network: &Network<impl Calls>,
+    context: &Context<impl Calls>,
     leadership: &Leadership,
     stop: impl Future<Output = Result<(), EngineError>>,
 ) -> Option<Result<(), EngineError>> {
-    let duties = first_of(stay_active(leadership), keep_followers(network, leadership));
+    let duties = first_of(activate_and_wait_for_end(leadership), keep_followers(context, leadership));
 
     let reason = match select(pin!(stop), pin!(duties)).await {
         Either::Left((outcome, _)) => {
             // The caller gets the same request from `resign`.
-            let _ = leadership.hand_over(network.sleep(network.timers.request_timeout)).await;
+            let _ = leadership.hand_over(context.sleep(context.timers.request_timeout)).await;
             return Some(outcome);
         }
         Either::Right((reason, _)) => reason,
@@ -36,35 +37,49 @@ pub(super) async fn lead(
     if matches!(reason.downcast_ref(), Some(QuorumError::Ended { cause: None, .. })) {
         return None;
     }
-    network.tolerate_as_leader("lead", reason).err().map(Err)
+    context.tolerate_as_leader("lead", reason).err().map(Err)
 }
 
 /// A successor that does not hear it has its own timer.
-pub(super) async fn tell_successors(network: &Network<impl Calls>, request: Option<EndEpochRequest>) {
-    let is_news = |request: &EndEpochRequest| !network.member.log().has_passed(request.leader.epoch);
+pub(super) async fn tell_successors(context: &Context<impl Calls>, request: Option<EndEpochRequest>) {
+    let is_news = |request: &EndEpochRequest| !context.member.log().has_passed(request.leader.epoch);
     let Some(request) = request.filter(is_news) else { return };
 
     let mut told = Vec::new();
     for successor in &request.successors {
-        told.push(network.ask_voter(successor.id, Request::EndEpoch(request.clone())));
+        told.push(context.ask_voter(successor.id, Request::EndEpoch(request.clone()), Duration::MAX));
     }
     join_all(told).await;
 }
 
 /// Returns why the leadership has ended.
-async fn stay_active(leadership: &Leadership) -> EngineError {
+async fn activate_and_wait_for_end(leadership: &Leadership) -> EngineError {
     match leadership.activate().await {
         Err(error) if error.kind() != ErrorKind::LeadershipEnded => error,
         _ => leadership.ended().await,
     }
 }
 
-async fn keep_followers(network: &Network<impl Calls>, leadership: &Leadership) -> EngineError {
+async fn keep_followers(context: &Context<impl Calls>, leadership: &Leadership) -> EngineError {
+    let interval = context.timers.fetch_timeout / 2;
     loop {
-        for _ in 0..ANNOUNCEMENTS_PER_CHECK {
-            let requests = leadership.announcements().into_iter();
-            let announcing = join_all(requests.map(|request| announce(network, request)));
-            first_of(and_stay(announcing), network.sleep(network.timers.fetch_timeout / 2)).await;
+        let was_handing_over = leadership.is_handing_over();
+        for round in 0..ANNOUNCEMENTS_PER_CHECK {
+            let mut requests = leadership.announcements();
+            if round == 0 {
+                // A wrong address of a voter that fetches would otherwise show only in the next election.
+                requests =
+                    leadership.other_voters().into_iter().map(|to| leadership.announcement(to)).collect();
+            }
+
+            let announcing =
+                join_all(requests.into_iter().map(|request| announce(context, request, interval)));
+            join(announcing, context.sleep(interval)).await;
+        }
+
+        // The program may have dropped its `hand_over`, and cannot get this leadership again.
+        if was_handing_over {
+            let _ = leadership.resign();
         }
         if let Err(reason) = leadership.check_quorum() {
             return reason;
@@ -72,19 +87,24 @@ async fn keep_followers(network: &Network<impl Calls>, leadership: &Leadership) 
     }
 }
 
-async fn announce(network: &Network<impl Calls>, request: BeginEpochRequest) {
-    let (member, to) = (&network.member, request.voter.id);
+async fn announce(context: &Context<impl Calls>, request: BeginEpochRequest, limit: Duration) {
+    let (member, to) = (&context.member, request.voter.id);
     let endpoints = member.endpoints_of_leader(request.leader);
+    let response = context.ask_voter(to, Request::BeginEpoch(request, endpoints), limit).await;
+    let Some(Response::BeginEpoch(answer)) = response else { return };
 
-    let response = network.ask_voter(to, Request::BeginEpoch(request, endpoints)).await;
-    if let Some(Response::BeginEpoch(answer)) = response
-        && let Err(error) = member.learn(&answer).await
-    {
-        member.warn_once(format!("cannot store the answer of node {to}: {error:#}"));
+    if let Err(Refusal::OtherVoter | Refusal::InvalidRequest) = answer.result {
+        member.warn_once(format!(
+            "the node at the address of voter {to} has another id, directory, or quorum; check that address, \
+             and how that node was formatted"
+        ));
+    }
+    if let Some(Err(error)) = context.timeout(limit, member.learn(&answer)).await {
+        member.warn_once(format!("cannot accept the answer of node {to}: {error:#}"));
     }
 }
 
-impl Drop for Held {
+impl Drop for EndOnDrop {
     fn drop(&mut self) {
         self.0.term().end();
     }

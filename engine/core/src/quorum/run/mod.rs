@@ -1,23 +1,23 @@
-//! The loop of a member, and the answers to the requests of other loops. Safety depends on none of this.
+//! The loop of a member, and the answers to the requests of other loops.
 //!
 //! A node follows (`following.rs`) until it has won a campaign, and then leads (`leading.rs`) until that
-//! leadership ends. All of it is one future. It measures time only with the sleep of the program.
+//! leadership ends. All of it is one future. It waits only with the sleep of the program.
 
+mod context;
 mod fetching;
 mod following;
 mod leading;
-mod network;
 mod peers;
 
 pub use peers::Peer;
 
 use super::error::QuorumError;
 use super::member::Member;
-use super::messages::{Request, Response};
+use super::messages::{Refusal, Request, Response};
 use crate::error::EngineError;
+use context::{Calls, Context, first_of, then_pending};
 use fetching::Fetcher;
-use futures_util::future::{Either, select};
-use network::{Calls, Network, and_stay, first_of};
+use futures_util::future::{Either, FutureExt, maybe_done};
 use std::fmt::Display;
 use std::pin::{Pin, pin};
 use std::time::Duration;
@@ -56,18 +56,19 @@ impl Member {
         E: Display,
     {
         let _only_loop = self.inner.running.try_lock().ok_or(QuorumError::Running)?;
-        let network = Network::new(self, self.config().timers()?, (send, sleep));
+        self.config().timers()?;
+        let context = Context::new(self, (send, sleep));
 
         let stopped = async {
             stop.await;
             Ok(())
         };
-        Box::pin(follow_and_lead(&network, pin!(first_of(stopped, watch_loader(&network))))).await
+        Box::pin(follow_and_lead(&context, pin!(first_of(stopped, watch_loader(&context))))).await
     }
 
     /// Answers a request of another node, in any role. What the response promises is durable.
     ///
-    /// A fetch waits for news for up to 500 ms, with `sleep`. So answer requests concurrently, for example
+    /// A fetch waits for new records for up to 500 ms, with `sleep`. So answer requests concurrently, for example
     /// with one task for each connection. A response has at most 8 MiB of records, or one larger batch.
     ///
     /// # Errors
@@ -88,7 +89,9 @@ impl Member {
             }
             Request::BeginEpoch(request, endpoints) => {
                 let answer = self.answer_begin_epoch(request).await?;
-                if answer.result.is_ok() && !endpoints.is_empty() {
+
+                // A node with a new disk is not the voter that was meant, but it follows that leader.
+                if matches!(answer.result, Ok(()) | Err(Refusal::OtherVoter)) && !endpoints.is_empty() {
                     self.inner.contact.lock().announced = Some((answer.request.leader, endpoints));
                 }
                 Response::BeginEpoch(answer)
@@ -99,40 +102,46 @@ impl Member {
 }
 
 async fn follow_and_lead(
-    network: &Network<impl Calls>,
+    context: &Context<impl Calls>,
     mut stop: Pin<&mut impl Future<Output = Result<(), EngineError>>>,
 ) -> Result<(), EngineError> {
-    let mut patience = following::first_patience(network);
+    let mut timeout = following::first_timeout(context);
     let mut resignation = None;
 
     loop {
         // The next leader needs the fetches of this node, so it does not wait for its successors first.
         let leadership = {
-            let telling = and_stay(leading::tell_successors(network, resignation));
-            let following = following::until_elected(network, Fetcher::new(&network.member), patience);
-            match select(stop.as_mut(), pin!(first_of(telling, following))).await {
-                Either::Left((outcome, _)) => return outcome,
-                Either::Right((elected, _)) => leading::Held(elected?),
+            let mut telling = pin!(maybe_done(leading::tell_successors(context, resignation)));
+            let following = following::until_elected(context, Fetcher::new(&context.member), timeout);
+            let following = first_of(then_pending(telling.as_mut()), following);
+
+            match first_of(stop.as_mut().map(Either::Left), following.map(Either::Right)).await {
+                Either::Left(outcome) => {
+                    telling.await;
+                    return outcome;
+                }
+                Either::Right(elected) => leading::EndOnDrop(elected?),
             }
         };
 
-        let outcome = leading::lead(network, &leadership.0, stop.as_mut()).await;
-        resignation = Some(leadership.0.resign());
-        if let Some(outcome) = outcome {
-            leading::tell_successors(network, resignation).await;
+        if let Some(outcome) = leading::lead(context, &leadership.0, stop.as_mut()).await {
+            leading::tell_successors(context, Some(leadership.0.resign())).await;
             return outcome;
         }
-        patience = following::election_patience(network);
+
+        // After a failure, it tells nobody. If each voter failed so, they would elect each other without a pause.
+        resignation = leadership.0.resignation();
+        timeout = following::random_timeout(context);
     }
 }
 
 /// A node without a loader could win each election, and would never become active.
-async fn watch_loader(network: &Network<impl Calls>) -> Result<(), EngineError> {
+async fn watch_loader(context: &Context<impl Calls>) -> Result<(), EngineError> {
     loop {
-        network.member.log().check_writable()?;
-        if let Some(error) = network.member.loader().status().stopped {
+        context.member.log().check_writable()?;
+        if let Some(error) = context.member.loader().status().stopped {
             return Err(error.into());
         }
-        network.sleep(network.timers.fetch_timeout / 2).await;
+        context.sleep(context.timers.fetch_timeout / 2).await;
     }
 }

@@ -3,7 +3,7 @@
 use super::Running;
 use crate::member::nodes::*;
 use crate::support::seeds;
-use futures_util::future::{join_all, join3, select};
+use futures_util::future::{join, join_all, join3, select};
 use kraftlog::node::Timers;
 use kraftlog::prelude::*;
 use kraftlog::quorum::QuorumError;
@@ -28,8 +28,7 @@ fn an_idle_quorum_keeps_its_leader_with_two_fetches_a_second() {
 
 #[test]
 fn a_silent_leader_is_replaced_after_the_fetch_timeout_and_steps_down() {
-    let mut split_votes = 0;
-    for seed in 0..10 {
+    for seed in seeds(6) {
         let quorum = Running::new(seed, 3);
         quorum.run(async {
             let (old, leadership) = quorum.settled().await;
@@ -39,14 +38,13 @@ fn a_silent_leader_is_replaced_after_the_fetch_timeout_and_steps_down() {
             quorum.sleep(1950).await;
             assert!(quorum.nodes.iter().all(|node| node.election().epoch == leadership.epoch()));
             quorum.sleep(450).await;
-            split_votes += u32::from(quorum.leadership().unwrap().0 == old);
+            assert_ne!(quorum.leadership().unwrap().0, old, "seed {seed}");
 
             quorum.timeout(4000, leadership.ended()).await.unwrap();
             assert!(matches!(quorum.nodes[old].obstacle(), Some(QuorumError::NoMajority { .. })));
             assert_ne!(quorum.commit_within(5).await, old);
         });
     }
-    assert!(split_votes <= 2, "{split_votes} of 10 elections have needed a second round");
 }
 
 #[test]
@@ -80,6 +78,21 @@ fn a_leader_that_stops_commits_its_last_append_and_has_a_successor_at_once() {
         };
         quorum.place.run(select(pin!(test), join_all((0..quorum.nodes.len()).map(live))));
     }
+}
+
+#[test]
+fn a_stop_directly_after_a_resignation_still_tells_the_successors() {
+    let quorum = Running::new(1, 3);
+    let leadership = quorum.place.run(lead(&quorum.nodes[0], &[&quorum.nodes[1], &quorum.nodes[2]]));
+    let stop = async {
+        quorum.sleep(1000).await;
+        let _ = leadership.resign();
+        quorum.place.rt.sleep(Duration::from_micros(300)).await;
+    };
+
+    let others = [1, 2].map(|at| quorum.run_node(at, quorum.sleep(1200)));
+    quorum.place.run(join(quorum.run_node(0, stop), join_all(others))).0.unwrap();
+    assert!(quorum.nodes[1].election().epoch > leadership.epoch());
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! A static quorum that becomes dynamic, and nodes that must find the address of their leader.
 
-use super::Running;
+use super::{Delay, Running};
 use crate::member::nodes::*;
 use crate::support::seeds;
 use futures_util::future::join;
@@ -9,6 +9,7 @@ use kraftlog::format::QuorumArgument;
 use kraftlog::prelude::*;
 use kraftlog::quorum::QuorumError;
 use std::path::Path;
+use std::time::Duration;
 
 /// The bootstrap server is node 1.
 fn config(id: i32, dir: &Path, host: &str) -> NodeConfig {
@@ -27,7 +28,7 @@ fn keys(node: &Member) -> Vec<ReplicaKey> {
 }
 
 /// A static quorum that was upgraded, and has got one more voter.
-fn grown(seed: u64, voters: i32) -> Running {
+pub(super) fn grown(seed: u64, voters: i32) -> Running {
     let mut quorum = Running::new(seed, voters);
     let new = controller(&quorum, voters + 1, "new");
     quorum.nodes.push(new.clone());
@@ -63,6 +64,11 @@ fn a_static_quorum_is_upgraded_once_grows_and_starts_again_with_either_configura
             }
             *node = restart(&quorum.place, node.clone());
             assert_eq!((node.kraft_version(), &keys(node)), (1, &expected));
+            assert!(
+                node.voters()
+                    .iter()
+                    .all(|voter| (voter.kraft_version_min, voter.kraft_version_max) == (0, 1))
+            );
         }
         quorum.run(async { drop(quorum.settled().await) });
 
@@ -86,6 +92,12 @@ fn the_upgrade_waits_for_each_voter() {
         assert_eq!(quorum.nodes[leader].kraft_version(), 0);
 
         quorum.cut_off.set(None);
+        quorum.delay(silent, Delay { name: ".log", sync_ms: 10_000 });
+        quorum.commit_within(1).await;
+        assert!(matches!(retry(leadership.upgrade_kraft_version().await), QuorumError::NotFetching { .. }));
+
+        quorum.delay(silent, Delay::default());
+        quorum.sleep(10_000).await;
         leadership.upgrade_kraft_version().await.unwrap().committed().await.unwrap();
         assert_eq!(quorum.nodes[leader].kraft_version(), 1);
     });
@@ -109,7 +121,7 @@ fn the_upgrade_is_refused_until_each_registered_node_supports_it() {
     });
 }
 
-fn move_to(quorum: &mut Running, at: usize, host: &str) {
+pub(super) fn move_to(quorum: &mut Running, at: usize, host: &str) {
     let node = &mut quorum.nodes[at];
     quorum.place.run(node.close()).unwrap();
     *node = start(&quorum.place, config(node.id().0, node.config().metadata_dir(), host));
@@ -146,4 +158,47 @@ fn an_observer_says_that_it_has_no_leader_and_finds_the_next_one() {
         quorum.timeout(3000, observer.loader().wait_for(queued_end(&leadership))).await.unwrap().unwrap();
         assert!(observer.obstacle().is_none());
     });
+}
+
+/// Its timers are also shorter than the time for which Kafka holds a fetch.
+#[test]
+fn voters_that_call_themselves_localhost_follow_each_other_and_are_upgraded_with_usable_addresses() {
+    let mut quorum = Running::new(1, 0);
+    for own in 1..=2 {
+        let (place, other) = (quorum.place.another(), 3 - own);
+        let config = NodeConfig::builder(NodeId(own), place.path())
+            .listener(format!("host-{own}"), 9093)
+            .voter(NodeId(own), "localhost", 9093)
+            .voter(NodeId(other), format!("host-{other}"), 9093)
+            .timers(|timers| timers.fetch_timeout = Duration::from_millis(200));
+        quorum.nodes.push(formatted(&place, FormatRequest::new(config.build().unwrap(), CLUSTER)));
+    }
+
+    quorum.run(async {
+        let (_, leadership) = quorum.settled().await;
+        quorum.sleep(2000).await;
+        leadership.upgrade_kraft_version().await.unwrap().committed().await.unwrap();
+    });
+    for voter in quorum.nodes[0].voters() {
+        assert_eq!(voter.endpoints[0].host, format!("host-{}", voter.id));
+    }
+}
+
+#[test]
+fn a_first_voter_that_is_formatted_as_before_finds_its_leader_instead_of_leading_alone() {
+    let mut quorum = Running::new(1, 0);
+    quorum.nodes =
+        vec![dynamic(&quorum.place, 1, 1), controller(&quorum, 2, "two"), controller(&quorum, 3, "three")];
+    quorum.run(async {
+        let (_, leadership) = quorum.settled().await;
+        for new in &quorum.nodes[1..] {
+            leadership.add_voter(new.key(), new.endpoints()).await.unwrap().committed().await.unwrap();
+        }
+        quorum.sleep(1000).await;
+    });
+
+    let _leadership = quorum.place.run(lead(&quorum.nodes[1], &[&quorum.nodes[2]]));
+    quorum.nodes[0] = dynamic(&quorum.place, 1, 1);
+    quorum.run(quorum.sleep(5000));
+    assert_eq!(quorum.nodes[0].voters().len(), 3);
 }

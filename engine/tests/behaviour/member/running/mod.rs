@@ -4,6 +4,9 @@ mod elections;
 mod growth;
 mod reads;
 mod room;
+mod start;
+mod troubles;
+mod warnings;
 
 use super::nodes::{topic, voter};
 use crate::support::Place;
@@ -21,6 +24,9 @@ use std::path::Path;
 use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
+
+/// The timers of the nodes would keep a test that waits in vain running for ever.
+const TEST_MS_MAX: u64 = 3_600_000;
 
 /// Each sync of a path that contains `name` takes this long.
 #[derive(Debug, Clone, Copy, Default)]
@@ -50,9 +56,7 @@ impl Running {
         let place = Place::simulated(seed, Latency::Between(1, 20));
         let start = |id| {
             let disk = Arc::new(SlowDisk { rt: Arc::clone(&place.rt), delay: Mutex::default() });
-            let (mut own, layer) = (place.another(), Arc::clone(&disk));
-            own.rt = wrap_lanes(own.rt, move |_, lane| Ok(with_layer(lane, Arc::clone(&layer))));
-            (voter(&own, id, voters), disk)
+            (voter(&disk.under(&place), id, voters), disk)
         };
 
         let (nodes, disks) = (1..=voters).map(start).unzip();
@@ -63,6 +67,7 @@ impl Running {
     /// The nodes run until the test is done.
     pub(super) fn run(&self, test: impl Future<Output = ()>) {
         let live = async |at| self.run_node(at, pending()).await.unwrap();
+        let test = async { self.timeout(TEST_MS_MAX, test).await.expect("the test ends") };
         self.place.run(select(pin!(test), join_all((0..self.nodes.len()).map(live))));
     }
 
@@ -139,6 +144,13 @@ impl Running {
 }
 
 impl SlowDisk {
+    /// A new directory whose syncs have the delays of this disk.
+    fn under(self: &Arc<SlowDisk>, place: &Place) -> Place {
+        let (mut own, layer) = (place.another(), Arc::clone(self));
+        own.rt = wrap_lanes(own.rt, move |_, lane| Ok(with_layer(lane, Arc::clone(&layer))));
+        own
+    }
+
     async fn wait(&self, (op, path): (Op, &Path)) {
         let Delay { name, sync_ms: ms } = *self.delay.lock().unwrap();
         if ms > 0 && matches!(op, Op::Sync | Op::SyncDir) && path.to_string_lossy().contains(name) {

@@ -20,14 +20,15 @@ fn a_leader_that_has_not_heard_of_its_successor_answers_no_read() {
         while_fetching(two, &[three], new.append([topic("a")]).unwrap().committed()).await.unwrap();
 
         old.check_quorum().unwrap();
-        assert!(quorum.timeout(3000, old.read()).await.is_none());
+        let reads = join_all([old.read(), old.read()].map(|read| quorum.timeout(3000, read))).await;
+        assert!(reads.iter().all(Option::is_none));
         assert_eq!(while_fetching(two, &[three], new.read()).await.unwrap().topics().len(), 1);
     });
 }
 
 #[test]
-fn concurrent_reads_share_their_records_and_an_only_voter_needs_none() {
-    for (voters, records) in [(3, 2), (1, 0)] {
+fn concurrent_reads_share_one_record_and_an_only_voter_needs_none() {
+    for (voters, records) in [(3, 1), (1, 0)] {
         let quorum = Running::new(1, voters);
         quorum.run(async {
             let (_, leadership) = quorum.settled().await;
@@ -39,6 +40,18 @@ fn concurrent_reads_share_their_records_and_an_only_voter_needs_none() {
             assert_eq!(queued_end(&leadership), before + records);
         });
     }
+}
+
+#[test]
+fn a_read_directly_after_a_commit_waits_for_the_loader() {
+    let quorum = Running::new(1, 1);
+    quorum.run(async {
+        let (_, leadership) = quorum.settled().await;
+        for count in 2..50 {
+            let _ = leadership.append([topic(&count.to_string())]).unwrap();
+            assert_eq!(leadership.read().await.unwrap().topics().len(), count);
+        }
+    });
 }
 
 #[test]

@@ -1,17 +1,17 @@
 //! Back pressure.
 
-use super::Running;
+use super::{Delay, Running};
 use crate::member::nodes::*;
-use futures_util::future::join_all;
+use futures_util::future::{FutureExt, join_all};
 use kraftlog::LogConfig;
 use kraftlog::prelude::*;
 use kraftlog::quorum::QuorumError;
 
-fn two_voters(limit: impl Fn(&mut LogConfig)) -> Running {
-    let mut quorum = Running::new(1, 2);
-    for node in &mut quorum.nodes {
+fn limited(voters: i32, limit: impl Fn(&mut LogConfig)) -> Running {
+    let mut quorum = Running::new(1, voters);
+    for (node, disk) in quorum.nodes.iter_mut().zip(&quorum.disks) {
         quorum.place.run(node.close()).unwrap();
-        let builder = builder(&quorum.place, node.config().clone()).log_options(&limit);
+        let builder = builder(&disk.under(&quorum.place), node.config().clone()).log_options(&limit);
         *node = quorum.place.run(builder.start()).unwrap();
     }
     quorum
@@ -24,7 +24,7 @@ fn append(leadership: &Leadership, prefix: &str, count: usize) -> Result<Commit,
 
 #[test]
 fn appends_are_refused_at_the_limit_until_a_commit_makes_room() {
-    let quorum = two_voters(|options| options.uncommitted_records_max = 3);
+    let quorum = limited(2, |options| options.uncommitted_records_max = 3);
     quorum.run(async {
         let (leader, leadership) = quorum.settled().await;
         append(&leadership, "large", 100).unwrap().committed().await.unwrap();
@@ -46,7 +46,7 @@ fn clients_that_wait_for_room_are_refused_by_neither_limit() {
     let limits: [fn(&mut LogConfig); 2] =
         [|options| options.uncommitted_records_max = 5, |options| options.queue_bytes_max = 1000];
     for limit in limits {
-        let quorum = two_voters(limit);
+        let quorum = limited(2, limit);
         quorum.run(async {
             let (_, leadership) = quorum.settled().await;
             let client = async |id| {
@@ -64,7 +64,7 @@ fn clients_that_wait_for_room_are_refused_by_neither_limit() {
 
 #[test]
 fn an_append_that_is_larger_than_the_queue_has_room_after_one_wait() {
-    let quorum = two_voters(|options| options.queue_bytes_max = 1000);
+    let quorum = limited(2, |options| options.queue_bytes_max = 1000);
     quorum.run(async {
         let (_, leadership) = quorum.settled().await;
         let _ = append(&leadership, "small", 1).unwrap();
@@ -72,5 +72,29 @@ fn an_append_that_is_larger_than_the_queue_has_room_after_one_wait() {
 
         leadership.room().await.unwrap();
         append(&leadership, "large", 100).unwrap().committed().await.unwrap();
+    });
+}
+
+#[test]
+fn room_and_reads_wait_for_the_disk_of_a_leader_whose_followers_have_committed() {
+    let quorum = limited(3, |options| options.queue_bytes_max = 200);
+    quorum.run(async {
+        let (leader, leadership) = quorum.settled().await;
+        quorum.delay(leader, Delay { name: "", sync_ms: 200 });
+
+        append(&leadership, "a", 15).unwrap().committed().await.unwrap();
+        leadership.room().await.unwrap();
+        append(&leadership, "b", 15).unwrap().committed().await.unwrap();
+        leadership.read().await.unwrap();
+    });
+}
+
+/// A client that appended in a loop kept its thread, until the followers elected another leader.
+#[test]
+fn room_and_reads_let_other_tasks_run_also_if_they_need_not_wait() {
+    let quorum = Running::new(1, 1);
+    quorum.run(async {
+        let (_, leadership) = quorum.settled().await;
+        assert!(leadership.room().now_or_never().is_none() && leadership.read().now_or_never().is_none());
     });
 }

@@ -9,7 +9,7 @@ use crate::values::ids::Offset;
 use std::sync::OnceLock;
 use std::time::Duration;
 
-pub(super) struct Tenure {
+pub(super) struct LeaderState {
     pub(super) term: Term,
     pub(super) phase: Mutex<Phase>,
     pub(super) checks: Mutex<Checks>,
@@ -43,9 +43,9 @@ pub(super) struct Moment {
     pub(super) end: Offset,
 }
 
-impl Tenure {
-    pub(super) fn new(term: Term) -> Tenure {
-        Tenure {
+impl LeaderState {
+    pub(super) fn new(term: Term) -> LeaderState {
+        LeaderState {
             _watch: term.log.watch(),
             term,
             phase: Mutex::new(Phase::Elected),
@@ -56,7 +56,7 @@ impl Tenure {
     }
 }
 
-impl Drop for Tenure {
+impl Drop for LeaderState {
     fn drop(&mut self) {
         self.term.end();
     }

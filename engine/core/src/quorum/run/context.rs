@@ -9,7 +9,9 @@ use crate::quorum::messages::{Request, Response};
 use crate::sync::Mutex;
 use crate::values::error::ErrorKind;
 use crate::values::ids::NodeId;
+use crate::values::target::target;
 use futures_util::future::{FutureExt, try_join};
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::fmt::Display;
 use std::future::pending;
@@ -26,11 +28,13 @@ pub(super) trait Calls {
     fn sleep(&mut self, time: Duration) -> Self::Slept;
 }
 
-pub(super) struct Network<C> {
+pub(super) struct Context<C> {
     pub(super) member: Member,
     pub(super) timers: Timers,
     /// With this lock, the calls need not be `Sync`.
     calls: Mutex<C>,
+    /// The peers whose last request has failed.
+    silent: Mutex<BTreeSet<Peer>>,
 }
 
 impl<SendFn, SleepFn, Sent, Slept, E> Calls for (SendFn, SleepFn)
@@ -54,9 +58,14 @@ where
     }
 }
 
-impl<C: Calls> Network<C> {
-    pub(super) fn new(member: &Member, timers: Timers, calls: C) -> Network<C> {
-        Network { member: member.clone(), timers, calls: Mutex::new(calls) }
+impl<C: Calls> Context<C> {
+    pub(super) fn new(member: &Member, calls: C) -> Context<C> {
+        Context {
+            member: member.clone(),
+            timers: member.inner.timers,
+            calls: Mutex::new(calls),
+            silent: Mutex::default(),
+        }
     }
 
     pub(super) async fn sleep(&self, time: Duration) {
@@ -76,27 +85,30 @@ impl<C: Calls> Network<C> {
         first_of(work.map(Some), timer)
     }
 
-    /// `None` after a failure, which is a warning.
+    /// `None` after a failure. The first one in a row is a warning.
     pub(super) async fn ask(&self, to: &Peer, request: Request, limit: Duration) -> Option<Response> {
         let sent = self.calls.lock().send(to.clone(), request);
         let answered = async { sent.await.map_err(|error| format!("{error:#}")) };
 
         let reason = match self.timeout(limit, answered).await {
-            Some(Ok(response)) => return Some(response),
+            Some(Ok(response)) => {
+                if self.silent.lock().remove(to) {
+                    tracing::info!(target: target!(), "{to} answers again");
+                }
+                return Some(response);
+            }
             Some(Err(reason)) => reason,
             None => format!("timeout after {} ms", limit.as_millis()),
         };
-        self.member.warn_once(format!("no answer from {to}: {reason}"));
+        if self.silent.lock().insert(to.clone()) {
+            tracing::warn!(target: target!(), "no answer from {to}: {reason}");
+        }
         None
     }
 
-    pub(super) async fn ask_voter(&self, id: NodeId, request: Request) -> Option<Response> {
-        self.ask(&self.member.voter_peer(id)?, request, self.timers.request_timeout).await
-    }
-
-    /// A random time below `limit`.
-    pub(super) fn random_time(&self, limit: Duration) -> Duration {
-        limit.mul_f64(self.member.log().rt().random() as f64 / u64::MAX as f64)
+    /// It waits for at most `limit`, or the request timeout.
+    pub(super) async fn ask_voter(&self, id: NodeId, request: Request, limit: Duration) -> Option<Response> {
+        self.ask(&self.member.voter_peer(id)?, request, limit.min(self.timers.request_timeout)).await
     }
 
     /// Notes the error as the obstacle of the node, unless it ends the loop.
@@ -111,14 +123,14 @@ impl<C: Calls> Network<C> {
         Ok(())
     }
 
-    /// As [`tolerate`](Network::tolerate). But if an only voter must not lead, its clients would wait for ever.
+    /// As [`tolerate`](Context::tolerate). But if an only voter must not lead, its clients would wait for ever.
     pub(super) fn tolerate_as_leader(
         &self,
         step: &'static str,
         error: EngineError,
     ) -> Result<(), EngineError> {
-        let may_pass = matches!(error.kind(), ErrorKind::Retry | ErrorKind::LeadershipEnded);
-        if self.member.is_only_voter() && !may_pass {
+        let is_temporary = matches!(error.kind(), ErrorKind::Retry | ErrorKind::LeadershipEnded);
+        if self.member.is_only_voter() && !is_temporary {
             return Err(error);
         }
         self.tolerate(step, error)
@@ -136,6 +148,6 @@ pub(super) fn first_of<T>(
 }
 
 /// Does the work and never ends, so that it only runs beside the other future of [`first_of`].
-pub(super) fn and_stay<T>(work: impl Future) -> impl Future<Output = T> {
+pub(super) fn then_pending<T>(work: impl Future) -> impl Future<Output = T> {
     work.then(|_| pending())
 }

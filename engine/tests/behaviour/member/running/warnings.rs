@@ -1,0 +1,102 @@
+//! What an operator is told, and that it ends when the advice is followed.
+
+use super::Running;
+use super::growth::{grown, move_to};
+use crate::member::nodes::*;
+use std::sync::{Arc, Mutex};
+use tracing::{Dispatch, Event, Level, Metadata, span};
+
+#[derive(Default, Clone)]
+struct Warnings(Arc<Mutex<String>>);
+
+impl tracing::Subscriber for Warnings {
+    fn enabled(&self, metadata: &Metadata<'_>) -> bool {
+        *metadata.level() == Level::WARN && metadata.target().starts_with("kraftlog::quorum")
+    }
+    fn event(&self, event: &Event<'_>) {
+        *self.0.lock().unwrap() += &format!("{event:?}\n");
+    }
+    fn new_span(&self, _: &span::Attributes<'_>) -> span::Id {
+        span::Id::from_u64(1)
+    }
+    fn record(&self, _: &span::Id, _: &span::Record<'_>) {}
+    fn record_follows_from(&self, _: &span::Id, _: &span::Id) {}
+    fn enter(&self, _: &span::Id) {}
+    fn exit(&self, _: &span::Id) {}
+}
+
+fn warnings_of(work: impl FnOnce()) -> String {
+    // With only one subscriber in the process, the thread of another test could disable an event for all.
+    let _second = Dispatch::new(Warnings::default());
+
+    let warnings = Warnings::default();
+    tracing::subscriber::with_default(warnings.clone(), work);
+    warnings.0.lock().unwrap().clone()
+}
+
+#[test]
+fn a_leader_warns_once_of_each_outage_of_a_voter() {
+    let quorum = Running::new(1, 3);
+    let _leadership = quorum.place.run(lead(&quorum.nodes[0], &[&quorum.nodes[1], &quorum.nodes[2]]));
+    let outages = async {
+        for cut_off in [Some(2), None, Some(2)] {
+            quorum.cut_off.set(cut_off);
+            quorum.sleep(10_000).await;
+        }
+    };
+
+    let warnings = warnings_of(|| quorum.run(outages));
+    assert_eq!(warnings.matches("no answer from node 3 at host:9093").count(), 2, "{warnings}");
+}
+
+#[test]
+fn a_voter_of_an_upgraded_quorum_warns_until_it_has_bootstrap_servers() {
+    let mut quorum = grown(1, 1);
+    let warnings = warnings_of(|| quorum.nodes[0] = restart(&quorum.place, quorum.nodes[0].clone()));
+    assert!(warnings.contains("replace them by bootstrap servers"), "{warnings}");
+
+    assert_eq!(warnings_of(|| move_to(&mut quorum, 0, "host")), "");
+}
+
+#[test]
+fn a_voter_that_gets_bootstrap_servers_before_the_upgrade_warns_until_it_has_its_voters_again() {
+    let mut quorum = Running::new(1, 1);
+    let config = quorum.nodes[0].config().clone();
+    quorum.run(async { drop(quorum.settled().await) });
+
+    let warnings = warnings_of(|| move_to(&mut quorum, 0, "host"));
+    assert!(warnings.contains("configure the static voters again"), "{warnings}");
+
+    quorum.place.run(quorum.nodes[0].close()).unwrap();
+    assert_eq!(warnings_of(|| quorum.nodes[0] = start(&quorum.place, config)), "");
+    quorum.run(async { drop(quorum.settled().await) });
+}
+
+#[test]
+fn a_voter_that_has_moved_and_its_leader_warn_until_it_is_updated() {
+    let mut quorum = grown(1, 1);
+    let warnings = warnings_of(|| move_to(&mut quorum, 1, "moved"));
+    assert!(warnings.contains("call `update_voter`"), "{warnings}");
+
+    let moved = &quorum.nodes[1];
+    let leadership = quorum.place.run(lead(&quorum.nodes[0], &[moved]));
+    let update = async {
+        quorum.sleep(5000).await;
+        leadership.update_voter(moved.key(), moved.endpoints()).unwrap().committed().await.unwrap();
+    };
+    let warnings = warnings_of(|| quorum.run(update));
+    assert!(warnings.contains("no answer from node 2 at new:9093"), "{warnings}");
+
+    assert_eq!(warnings_of(|| move_to(&mut quorum, 1, "moved")), "");
+}
+
+#[test]
+fn a_leader_warns_of_a_voter_that_was_formatted_as_a_quorum_of_its_own() {
+    let mut quorum = Running::new(1, 3);
+    let _leadership = quorum.place.run(lead(&quorum.nodes[1], &[&quorum.nodes[2]]));
+    quorum.nodes[0] = dynamic(&quorum.place, 1, 1);
+    let _rival = quorum.place.run(lead(&quorum.nodes[0], &[]));
+
+    let warnings = warnings_of(|| quorum.run(quorum.sleep(2000)));
+    assert!(warnings.contains("voter 1 has another id, directory, or quorum"), "{warnings}");
+}
