@@ -2,7 +2,8 @@
 //!
 //! `cargo run -p kraftlog --features sim --example power_cut`
 //!
-//! Put your own node into `work`. To see the test fail, let it acknowledge an append without waiting for `committed`.
+//! Put your own node into `work`. To see the test fail, let it acknowledge an append without waiting for
+//! `committed`.
 
 use kraftlog::codecs::metadata::TopicRecord;
 use kraftlog::format::FormatPlan;

@@ -22,8 +22,8 @@ enum Outcome {
     NoRing(String),
 }
 
-/// Appends to the formatted directory `dir` through the back end that the user has chosen, and then through the
-/// other one.
+/// Appends to the formatted directory `dir` through the back end that the user has chosen, and then through
+/// the other one.
 pub(super) fn append(dir: &Path, args: &DemoArgs, report: &mut Report<'_>) -> Result<()> {
     let [chosen, other] = if is_ring_demanded()? { [try_ring, on_tokio] } else { [on_tokio, try_ring] };
 

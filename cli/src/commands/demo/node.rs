@@ -1,4 +1,5 @@
-//! The nodes of the demo: their configuration, and how a controller formats, starts, leads, reads, and closes.
+//! The nodes of the demo: their configuration, and how a controller formats, starts, leads, reads, and
+//! closes.
 
 use super::error::Result;
 use kraftlog_codecs::batch::{Batch, Batches};

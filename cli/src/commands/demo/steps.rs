@@ -1,4 +1,5 @@
-//! The steps of the demo: the storage of one controller from `format` to the last restart, and then those of other nodes.
+//! The steps of the demo: the storage of one controller from `format` to the last restart, and then those of
+//! other nodes.
 //!
 //! Each step does one thing, checks the result, and reports it.
 

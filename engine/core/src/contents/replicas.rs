@@ -212,7 +212,8 @@ impl Replicas {
         self.is_upgrading = true;
     }
 
-    /// Once the voters have directory ids, moves their entries to the new keys. They would seem silent otherwise.
+    /// Once the voters have directory ids, moves their entries to the new keys. They would seem silent
+    /// otherwise.
     pub(crate) fn follow_upgrade(&mut self, voters: &[ReplicaKey]) {
         if !self.is_upgrading || !voters.contains(&self.leader) {
             return;

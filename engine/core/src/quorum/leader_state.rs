@@ -1,4 +1,5 @@
-//! What the clones of a leadership share. The member refers to it weakly, because it ends with the last clone.
+//! What the clones of a leadership share. The member refers to it weakly, because it ends with the last
+//! clone.
 
 use super::draft::Draft;
 use super::messages::EndEpochRequest;

@@ -24,8 +24,8 @@ use std::sync::Arc;
 ///
 /// [`Member::run`] keeps a clone, and calls `activate`, `announcements`, `check_quorum`, and `hand_over`.
 ///
-/// While it lasts, the member serves and counts the followers. A record is committed when it is durable on a majority of the
-/// voters, together with a record of this epoch.
+/// While it lasts, the member serves and counts the followers. A record is committed when it is durable on a
+/// majority of the voters, together with a record of this epoch.
 ///
 /// It ends when the node hears of a newer epoch, when a queued append fails, with [`resign`](Leadership::resign) or a failed
 /// [`check_quorum`](Leadership::check_quorum), and **when the last clone is dropped**. Its calls then fail with
@@ -144,8 +144,9 @@ impl Leadership {
     ///
     /// # Errors
     /// A record does not fit the [`image`](Leadership::image), such as a second topic with one name; a Kafka controller could not
-    /// replay it; it begins or ends a transaction; there is no [`room`](Leadership::room) (`Retry`); or the leadership is not [active](Leadership::activate). These
-    /// refusals change nothing, and the leadership continues.
+    /// replay it; it begins or ends a transaction; there is no [`room`](Leadership::room) (`Retry`); or the
+    /// leadership is not [active](Leadership::activate). These refusals change nothing, and the leadership
+    /// continues.
     pub fn append<'a, R: Into<MetadataRecord<'a>>>(
         &self,
         records: impl IntoIterator<Item = R>,
@@ -157,9 +158,9 @@ impl Leadership {
         Ok(Commit { term: self.term().clone(), end })
     }
 
-    /// The requests for the voters that have not fetched since the last call. Only a loop of your own needs them.
-    /// It sends them at once after the election, and then every second.
-    /// It gives their answers to [`Member::learn`]. There are none after the end of the leadership.
+    /// The requests for the voters that have not fetched since the last call. Only a loop of your own needs
+    /// them. It sends them at once after the election, and then every second. It gives their answers to
+    /// [`Member::learn`]. There are none after the end of the leadership.
     #[must_use = "send these requests"]
     pub fn announcements(&self) -> Vec<BeginEpochRequest> {
         let silent = self.term().with_replicas(Replicas::take_silent).unwrap_or_default();

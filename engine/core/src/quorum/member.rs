@@ -1,4 +1,5 @@
-//! The handle of a started node: its open, its close, and its election. Its other calls are in the files of their roles.
+//! The handle of a started node: its open, its close, and its election. Its other calls are in the files of
+//! their roles.
 
 use super::contact::{Contact, News};
 use super::error::QuorumError;
@@ -73,8 +74,8 @@ pub(super) struct Candidacy {
 }
 
 impl Member {
-    /// As [`start`](Member::start), for a [`Node`] that you have started and keep. Most programs only need the
-    /// [`builder`](Member::builder). Take `options` from [`Node::log_config`]. Role, ids, and voters are
+    /// As [`start`](Member::start), for a [`Node`] that you have started and keep. Most programs only need
+    /// the [`builder`](Member::builder). Take `options` from [`Node::log_config`]. Role, ids, and voters are
     /// always those of the node.
     ///
     /// # Errors

@@ -185,8 +185,8 @@ pub enum FetchReply {
 pub struct Answer<R, T = ()> {
     /// The request. If your network does not send it back, it must pair each answer with exactly the request that has caused it.
     pub request: R,
-    /// The node that answers. Kafka's responses lack this field, so there it is the node at the other end of the connection,
-    /// or -1 for a bootstrap server.
+    /// The node that answers. Kafka's responses lack this field, so there it is the node at the other end of
+    /// the connection, or -1 for a bootstrap server.
     pub from: NodeId,
     /// The epoch of the node that answers.
     pub epoch: Epoch,

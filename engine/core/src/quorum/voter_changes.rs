@@ -25,9 +25,9 @@ impl Leadership {
     ///
     /// # Errors
     /// `Retry` until the last change is committed, and if the node has not caught up or has no
-    /// [cluster id](super::Member::cluster_id). The quorum is [static](Leadership::upgrade_kraft_version), the id
-    /// is that of a voter, or no endpoint is for the first controller listener of the leader. These refusals
-    /// change nothing.
+    /// [cluster id](super::Member::cluster_id). The quorum is [static](Leadership::upgrade_kraft_version),
+    /// the id is that of a voter, or no endpoint is for the first controller listener of the leader. These
+    /// refusals change nothing.
     ///
     /// # Cancel safety
     /// Dropping the future changes nothing.

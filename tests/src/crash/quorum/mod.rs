@@ -6,18 +6,19 @@
 //!
 //! - `parts`: the course of a history. `progress`: the part in which only a majority is healed.
 //! - `setup`, `cluster`, `faults`, and `disk_fault`: the machines, and what happens to them.
-//! - `world`, `node`, and `network`: tasks and messages. `running`, `election`, `leader`, `replication`, `subscriber`, and `snapshots` have the tasks.
+//! - `world`, `node`, and `network`: tasks and messages. `running`, `election`, `leader`, `replication`,
+//!   `subscriber`, and `snapshots` have the tasks.
 //! - `ledger`: the judge, with the list of the invariants. `view`, `writes`, and `records` bring its observations.
 //! - `delay`, `watchdog`: late tasks, and a thread that is blocked.
 //!
 //! For three simulated seconds, nodes close, die, lose power, have a full disk, and begin elections. The network splits, and it loses,
-//! delays, and repeats requests and answers. Futures are dropped, and snapshots are damaged. Leaders read, upgrade a static quorum, change voters and addresses, resign, and leave
-//! transactions open.
+//! delays, and repeats requests and answers. Futures are dropped, and snapshots are damaged. Leaders read,
+//! upgrade a static quorum, change voters and addresses, resign, and leave transactions open.
 //!
 //! In these histories, a thread that blocks for 30 real seconds counts as a deadlock. They have limits. Tasks switch only at awaits; the
-//! loom models of the engine cover threads. A disk call fails only for lack of space, and never during a start. Messages go by ids, not by addresses.
-//! No node loses its disk or is
-//! a broker. A node that has lost its last snapshot does not start again.
+//! loom models of the engine cover threads. A disk call fails only for lack of space, and never during a
+//! start. Messages go by ids, not by addresses. No node loses its disk or is a broker. A node that has lost
+//! its last snapshot does not start again.
 
 mod cluster;
 mod delay;

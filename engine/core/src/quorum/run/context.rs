@@ -123,7 +123,8 @@ impl<C: Calls> Context<C> {
         Ok(())
     }
 
-    /// As [`tolerate`](Context::tolerate). But if an only voter must not lead, its clients would wait for ever.
+    /// As [`tolerate`](Context::tolerate). But if an only voter must not lead, its clients would wait for
+    /// ever.
     pub(super) fn tolerate_as_leader(
         &self,
         step: &'static str,
@@ -139,7 +140,8 @@ impl<C: Calls> Context<C> {
 
 /// The result of the future that ends first. `one` is polled first.
 ///
-/// An `async fn` would have space for each argument twice, and so double the size of the loop with each level.
+/// An `async fn` would have space for each argument twice, and so double the size of the loop with each
+/// level.
 pub(super) fn first_of<T>(
     one: impl Future<Output = T>,
     other: impl Future<Output = T>,

@@ -57,7 +57,7 @@ async fn campaigns(context: &Context<impl Calls>, mut timeout: Duration) -> Resu
         }
 
         // As in Kafka, the timer of the next campaign begins with this one, and also limits its requests.
-        let (limit, begun) = (random_timeout(context), member.log().rt().monotonic());
+        let (limit, since) = (random_timeout(context), member.log().rt().monotonic());
         let (before, turn) = (member.election(), member.inner.news.view().turn);
 
         // Boxed, because this future is built again after each fetch.
@@ -70,7 +70,7 @@ async fn campaigns(context: &Context<impl Calls>, mut timeout: Duration) -> Resu
         let after = member.election();
         let is_candidate = after.leader.is_none() && after.vote.is_some_and(|vote| vote.id == member.id());
         timeout = if after == before || is_candidate {
-            limit.saturating_sub(member.log().rt().monotonic().saturating_sub(begun))
+            limit.saturating_sub(member.log().rt().monotonic().saturating_sub(since))
         } else {
             timeout_in(context, after)
         };

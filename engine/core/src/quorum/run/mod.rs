@@ -68,8 +68,9 @@ impl Member {
 
     /// Answers a request of another node, in any role. What the response promises is durable.
     ///
-    /// A fetch waits for new records for up to 500 ms, with `sleep`. So answer requests concurrently, for example
-    /// with one task for each connection. A response has at most 8 MiB of records, or one larger batch.
+    /// A fetch waits for new records for up to 500 ms, with `sleep`. So answer requests concurrently, for
+    /// example with one task for each connection. A response has at most 8 MiB of records, or one larger
+    /// batch.
     ///
     /// # Errors
     /// The log is closed, or its disk has failed. Send no response then, and close the connection.
@@ -129,7 +130,8 @@ async fn follow_and_lead(
             return outcome;
         }
 
-        // After a failure, it tells nobody. If each voter failed so, they would elect each other without a pause.
+        // After a failure, it tells nobody. If each voter failed so, they would elect each other without a
+        // pause.
         resignation = leadership.0.resignation();
         timeout = following::random_timeout(context);
     }
