@@ -1,8 +1,7 @@
-//! Campaigns beside those of the loop, and the answers to candidates and to leaders that begin or end.
+//! Campaigns beside those of the loop, and the requests of all candidates.
 
-use super::network::{AnswerTo, Request};
 use super::node::{Node, Task};
-use kraftlog::quorum::{BeginEpochRequest, EndEpochRequest, QuorumError, VoteRequest};
+use kraftlog::quorum::{Answer, QuorumError, Request, Response, VoteRequest};
 use std::future::poll_fn;
 use std::pin::pin;
 use std::rc::Rc;
@@ -43,54 +42,19 @@ pub(super) fn is_usual(refusal: &QuorumError) -> bool {
     )
 }
 
-pub(super) async fn ask_for_vote(node: &Node, request: VoteRequest) -> Result<AnswerTo<VoteRequest>, ()> {
+pub(super) async fn ask_for_vote(node: &Node, request: VoteRequest) -> Result<Answer<VoteRequest, bool>, ()> {
     node.check(|ledger| ledger.asks_for_vote(&request));
     node.memory.campaign_ms.set(node.now_ms());
     if node.world.only_pre_votes_of.get().is_some_and(|only| only != node.id || !request.is_pre_vote) {
         return Err(());
     }
 
-    let answer = node.ask(request.voter.id, request.clone()).await;
-    let answer = answer.or_else(|| node.stray::<VoteRequest>()).ok_or(())?;
+    let response = node.ask(request.voter.id, Request::Vote(request.clone())).await;
+    let response = response.or_else(|| node.stray(|old| matches!(old, Response::Vote(_))));
+    let Some(Response::Vote(answer)) = response else { return Err(()) };
 
     if request.is_pre_vote && answer.request == request && answer.result == Ok(true) {
         node.check(|ledger| ledger.gets_pre_vote(&request));
     }
     Ok(answer)
-}
-
-impl Request for VoteRequest {
-    type Reply = bool;
-    const TASK: Task = Task::Vote;
-
-    async fn answer(self, node: &Rc<Node>) -> Option<AnswerTo<Self>> {
-        let answer = node.must_work("a vote", node.member.answer_vote(self).await)?;
-
-        let VoteRequest { candidate, epoch, position, is_pre_vote, .. } = answer.request;
-        if answer.result == Ok(true) && !is_pre_vote {
-            node.event("vote", format_args!("for {} in epoch {epoch} with {position:?}", candidate.id));
-            node.check(|ledger| ledger.grants(node.id, &answer.request));
-        }
-        Some(answer)
-    }
-}
-
-impl Request for BeginEpochRequest {
-    type Reply = ();
-    const TASK: Task = Task::Follow;
-
-    async fn answer(self, node: &Rc<Node>) -> Option<AnswerTo<Self>> {
-        node.check(|ledger| ledger.names(self.leader));
-        node.must_work("the begin of an epoch", node.member.answer_begin_epoch(self).await)
-    }
-}
-
-impl Request for EndEpochRequest {
-    type Reply = ();
-    const TASK: Task = Task::Follow;
-
-    async fn answer(self, node: &Rc<Node>) -> Option<AnswerTo<Self>> {
-        node.check(|ledger| ledger.names(self.leader));
-        node.must_work("the end of an epoch", node.member.answer_end_epoch(self).await)
-    }
 }

@@ -7,7 +7,7 @@
 //! - `parts`: the course of a history. `progress`: the part in which only a majority is healed.
 //! - `setup`, `cluster`, `faults`, and `disk_fault`: the machines, and what happens to them.
 //! - `world`, `node`, and `network`: tasks and messages. `running`, `election`, `leader`, `replication`,
-//!   `subscriber`, and `snapshots` have the tasks.
+//!   `answers`, `subscriber`, and `snapshots` have the tasks.
 //! - `ledger`: the judge, with the list of the invariants. `view`, `writes`, and `records` bring its observations.
 //! - `delay`, `watchdog`: late tasks, and a thread that is blocked.
 //!
@@ -20,6 +20,7 @@
 //! start. Messages go by ids, not by addresses. No node loses its disk or is a broker. A node that has lost
 //! its last snapshot does not start again.
 
+mod answers;
 mod cluster;
 mod delay;
 mod disk_fault;

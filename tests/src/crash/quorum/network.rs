@@ -1,11 +1,11 @@
 //! A network that loses, delays, and repeats requests and answers. It changes none.
 
-use super::node::{Node, Task};
+use super::answers;
+use super::node::Node;
 use futures_util::task::AtomicWaker;
 use kraftlog::NodeId;
-use kraftlog::quorum::Answer;
-use std::any::Any;
-use std::cell::{Cell, RefCell};
+use kraftlog::quorum::{Request, Response};
+use std::cell::Cell;
 use std::future::poll_fn;
 use std::rc::{Rc, Weak};
 use std::task::Poll;
@@ -17,29 +17,15 @@ const REQUEST_TIMEOUTS: [Duration; 2] = [Duration::from_millis(30), Duration::fr
 /// Each fault meets one of this many messages.
 const FAULT_ONE_IN: u64 = 60;
 
-/// A message, with what its receiver does.
-pub(super) trait Request: Clone + 'static {
-    type Reply: Clone + 'static;
-    const TASK: Task;
-
-    async fn answer(self, node: &Rc<Node>) -> Option<AnswerTo<Self>>;
-}
-
-pub(super) type AnswerTo<R> = Answer<R, <R as Request>::Reply>;
-
-/// Answers that have reached a node after its timeout, or for the second time.
-#[derive(Default)]
-pub(super) struct Strays(RefCell<Vec<Box<dyn Any>>>);
-
 /// Where the sender of a request waits.
-struct Inbox<R: Request> {
-    answer: Cell<Option<AnswerTo<R>>>,
+struct Inbox {
+    answer: Cell<Option<Response>>,
     waker: AtomicWaker,
 }
 
 impl Node {
     /// Sends a request, which a new task of the other node handles. Without an answer in time, that task still continues.
-    pub(super) async fn ask<R: Request>(&self, to: NodeId, request: R) -> Option<AnswerTo<R>> {
+    pub(super) async fn ask(&self, to: NodeId, request: Request) -> Option<Response> {
         let inbox = Rc::new(Inbox { answer: Cell::new(None), waker: AtomicWaker::new() });
         if self.suffers("request repeated", FAULT_ONE_IN) {
             self.send(to, request.clone(), Rc::downgrade(&inbox), true);
@@ -56,18 +42,18 @@ impl Node {
     }
 
     /// Sometimes gives the answer to an earlier request.
-    pub(super) fn stray<R: Request>(&self) -> Option<AnswerTo<R>> {
+    pub(super) fn stray(&self, fits: fn(&Response) -> bool) -> Option<Response> {
         self.chance(6).then_some(())?;
 
-        let mut strays = self.memory.strays.0.borrow_mut();
+        let mut strays = self.memory.strays.borrow_mut();
         self.rng().shuffle(&mut strays);
-        let at = strays.iter().position(|stray| stray.is::<AnswerTo<R>>())?;
+        let at = strays.iter().position(fits)?;
 
         self.event("old answer used", "");
-        strays.swap_remove(at).downcast().ok().map(|answer| *answer)
+        Some(strays.swap_remove(at))
     }
 
-    fn send<R: Request>(&self, to: NodeId, request: R, inbox: Weak<Inbox<R>>, is_late: bool) {
+    fn send(&self, to: NodeId, request: Request, inbox: Weak<Inbox>, is_late: bool) {
         let (from, strays) = (self.id, Rc::clone(&self.memory.strays));
         let arrives =
             self.world.connects(from, to) && !self.world.lost_requests.borrow().contains(&(from, to));
@@ -75,12 +61,11 @@ impl Node {
             return;
         };
 
-        peer.spawn(R::TASK, async move |peer| {
+        peer.spawn(answers::task_for(&request), async move |peer| {
             if is_late {
                 peer.hold_message().await;
             }
-            let Some(answer) = peer.may_drop(request.answer(peer)).await.flatten() else { return };
-            peer.check(|ledger| ledger.answers(&answer));
+            let Some(answer) = peer.may_drop(answers::answer(peer, request)).await.flatten() else { return };
 
             if peer.suffers("answer late", FAULT_ONE_IN) {
                 peer.hold_message().await;
@@ -90,7 +75,7 @@ impl Node {
                 return;
             }
             if peer.suffers("answer repeated", 10) {
-                strays.0.borrow_mut().push(Box::new(answer.clone()));
+                strays.borrow_mut().push(answer.clone());
             }
 
             match inbox.upgrade() {
@@ -98,7 +83,7 @@ impl Node {
                     inbox.answer.set(Some(answer));
                     inbox.waker.wake();
                 }
-                None => strays.0.borrow_mut().push(Box::new(answer)),
+                None => strays.borrow_mut().push(answer),
             }
         });
     }

@@ -2,13 +2,12 @@
 
 use super::delay::Delays;
 use super::ledger::{Checked, Ledger};
-use super::network::Strays;
 use super::view::View;
 use super::world::World;
 use super::writes::Writes;
 use crate::crash::check::chain;
 use futures_util::future::{Either, select};
-use kraftlog::quorum::{Member, QuorumError};
+use kraftlog::quorum::{Member, QuorumError, Response};
 use kraftlog::{Election, Ends, EngineError, ErrorKind, Leader, NodeId, Offset};
 use kraftlog_io::sim::Machine;
 use std::cell::{Cell, RefCell};
@@ -72,7 +71,8 @@ pub(super) struct Memory {
     pub(super) phase: Cell<Phase>,
     /// The tasks that have not ended.
     pub(super) tasks: RefCell<Vec<Task>>,
-    pub(super) strays: Rc<Strays>,
+    /// Answers that have reached it after its timeout, or for the second time.
+    pub(super) strays: Rc<RefCell<Vec<Response>>>,
     /// What the ledger has last seen.
     shown: Cell<Option<(Election, Ends)>>,
 }

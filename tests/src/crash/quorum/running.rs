@@ -1,11 +1,10 @@
 //! The loop of the engine on the simulated network, and the check of its troubles.
 
-use super::network::AnswerTo;
 use super::node::Node;
 use super::{election, replication};
 use futures_util::future::{Either, select};
 use kraftlog::ErrorKind;
-use kraftlog::quorum::{BeginEpochRequest, Peer, QuorumError, Request, Response};
+use kraftlog::quorum::{Peer, QuorumError, Request, Response};
 use std::future::poll_fn;
 use std::mem::discriminant;
 use std::pin::pin;
@@ -45,21 +44,14 @@ async fn wait_for_fault(node: &Node, fault: &'static str) {
 
 async fn send(node: &Rc<Node>, to: Peer, request: Request) -> Option<Response> {
     let to = to.id.unwrap_or_else(|| node.world.setup.any_other(node.id, &mut node.rng()));
-    Some(match request {
-        Request::Vote(request) => Response::Vote(election::ask_for_vote(node, request).await.ok()?),
-        Request::Fetch(request) => {
-            let answer = replication::fetch(node, to, request).await?;
-            Response::Fetch(answer, vec![super::setup::endpoint(1)])
+    match request {
+        Request::Vote(request) => election::ask_for_vote(node, request).await.ok().map(Response::Vote),
+        Request::Fetch(request) => replication::fetch(node, to, request).await,
+        request => {
+            let response = node.ask(to, request).await;
+            node.stray(|old| matches!(old, Response::BeginEpoch(_))).or(response)
         }
-        Request::BeginEpoch(request, _) => Response::BeginEpoch(announce(node, request).await?),
-        Request::EndEpoch(request) => Response::EndEpoch(node.ask(to, request).await?),
-        other => panic!("the network cannot carry {other:?}"),
-    })
-}
-
-async fn announce(node: &Node, request: BeginEpochRequest) -> Option<AnswerTo<BeginEpochRequest>> {
-    let answer = node.ask(request.voter.id, request).await;
-    node.stray::<BeginEpochRequest>().or(answer)
+    }
 }
 
 /// The loop continues after most errors. Only those that a fault explains may happen.
