@@ -97,7 +97,7 @@ const QUORUM_EVENTS: &[&str] = &[
     "loop dropped",
     "loop stopped",
     "read answered",
-    "read on a deposed leader",
+    "isolation of the leader",
     "quorum upgraded",
     "address updated",
     "quorum check failed",

@@ -18,6 +18,7 @@ impl Cluster {
             0 => setup.ids().for_each(|id| self.cut_power(id)),
             1..10 => self.split_network(),
             10..30 => self.join_network(),
+            30..35 => self.depose_leader(),
             _ => {}
         }
     }
@@ -60,6 +61,15 @@ impl Cluster {
     pub(super) fn end_all_timers(&self) {
         for node in self.world.nodes.borrow().values().filter(|node| node.runs()) {
             node.spawn(Task::Vote, election::campaign);
+        }
+    }
+
+    /// The others can elect a successor long before the leader checks its majority.
+    fn depose_leader(&self) {
+        if let Some(leader) = self.nodes().into_iter().find(|node| node.member.leadership().is_some()) {
+            leader.event("isolation of the leader", "");
+            self.world.separated.replace(BTreeSet::from([leader.id]));
+            self.end_all_timers();
         }
     }
 

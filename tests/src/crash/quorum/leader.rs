@@ -28,12 +28,12 @@ pub(super) async fn lead_always(node: &Rc<Node>) -> Option<()> {
 /// It does not wait for the end of the leadership, so its next call must be refused.
 async fn serve_clients(node: &Rc<Node>, leadership: &Leadership) -> Option<()> {
     // A leader whose records are all committed has the fewest signs of a successor.
-    let only_reads = node.chance(5);
+    let only_reads = node.chance(4);
 
     loop {
         node.pause(24).await;
         let clone = leadership.clone();
-        if node.chance(4) {
+        if node.chance(3) {
             node.spawn(Task::Lead, async move |node| read(node, &clone).await);
         }
 
@@ -97,7 +97,7 @@ async fn change_voters(node: &Rc<Node>, leadership: &Leadership) -> Option<()> {
 
     let (event, queued) = match rng.u8(..7) {
         _ if node.member.kraft_version() == 0 => {
-            ("quorum upgraded", node.timeout(VOTER_CHANGE_TIMEOUT, leadership.upgrade_kraft_version()).await?)
+            ("quorum upgraded", node.may_drop(leadership.upgrade_kraft_version()).await?)
         }
         0 => {
             let key = ReplicaKey::from(&rng.choice(node.member.voters())?);

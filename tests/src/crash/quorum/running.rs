@@ -13,7 +13,8 @@ use std::rc::Rc;
 /// Sometimes stops or drops the loop, and runs it again.
 pub(super) async fn run_always(node: &Rc<Node>) {
     loop {
-        let sleep = |time| node.delays.rt.sleep(time);
+        // No timer decides about safety, so some end late.
+        let sleep = |time| node.delays.rt.sleep(if node.chance(6) { time * 4 } else { time });
         let send = async |to, request| send(node, to, request).await.ok_or("it is lost");
         let mut running = pin!(node.member.run(send, sleep, wait_for_fault(node, "loop stopped")));
 
@@ -36,7 +37,7 @@ pub(super) async fn run_always(node: &Rc<Node>) {
 async fn wait_for_fault(node: &Node, fault: &'static str) {
     loop {
         node.pause(100).await;
-        if node.suffers(fault, 30) {
+        if node.suffers(fault, 60) {
             return;
         }
     }
