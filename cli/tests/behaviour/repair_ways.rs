@@ -72,6 +72,9 @@ fn the_ways_copy_and_snapshot_lead_to_the_same_state_as_before() {
 #[test]
 fn the_repair_that_a_start_advises_for_a_damaged_snapshot_brings_the_topic_back() {
     let quorum = Quorum::with_a_topic(1);
+
+    // While the first segment exists, a start needs no snapshot.
+    quorum.place.shell("echo internal.metadata.log.segment.bytes=300 >>c1").expect(0, "");
     let (place, node) = (&quorum.place, quorum.start(1));
     drop(members::lead(&node, &[]));
     let id = block_on(node.loader().write_snapshot()).unwrap().id;
