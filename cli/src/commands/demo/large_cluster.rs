@@ -110,7 +110,7 @@ fn read_back(member: &Member) -> Result<Written> {
     node::for_each_batch(member, |batch| {
         let header = batch.header();
         if header.is_control() {
-            written.first = Offset(header.base_offset + i64::from(header.records_count));
+            written.first = Offset(header.next_offset());
             return Ok(());
         }
 
