@@ -53,7 +53,7 @@ impl Leadership {
     /// sure yourself that no other voter or observer is a Kafka, and register none later.
     ///
     /// # Errors
-    /// The registration of a broker or a controller does not include the level in its range of
+    /// The registration of a broker or another controller does not include the level in its range of
     /// `metadata.version`. `Retry` if this node has no [cluster id](Member::cluster_id), or if there is no
     /// [`room`](Leadership::room). The leadership is not active. These refusals change nothing.
     #[doc(alias = "KIP-1262")]
@@ -69,8 +69,8 @@ impl Leadership {
         }
 
         let version = MetadataVersion::WITH_CLUSTER_ID;
-        check_support(draft.image(), METADATA_VERSION, version.0)?;
         let member = self.member();
+        check_support(draft.image(), member.id(), METADATA_VERSION, version.0)?;
         let id = member.cluster_id().get().ok_or(QuorumError::NoClusterId { node: member.id() })?;
 
         draft.upgrade_metadata_version(self.term(), version, &id)

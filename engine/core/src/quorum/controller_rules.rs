@@ -66,12 +66,17 @@ pub(super) fn check(
 }
 
 /// Each registered node must support this level, which is above 0. As in Kafka, a registration without the
-/// feature supports only level 0.
-pub(super) fn check_support(image: &Image, feature: &'static str, level: i16) -> Result<(), QuorumError> {
+/// feature supports only level 0. That of the leader may be from an older build, so it does not count.
+pub(super) fn check_support(
+    image: &Image,
+    leader: NodeId,
+    feature: &'static str,
+    level: i16,
+) -> Result<(), QuorumError> {
     let brokers = image.brokers().values().map(|broker| (broker.id, &broker.features));
     let controllers = image.controllers().values().map(|controller| (controller.id, &controller.features));
 
-    for (id, features) in brokers.chain(controllers) {
+    for (id, features) in brokers.chain(controllers.filter(|(id, _)| *id != leader.0)) {
         if features.get(feature).is_none_or(|levels| !levels.contains(&level)) {
             return Err(QuorumError::LevelNotSupported { node: NodeId(id), feature, level });
         }

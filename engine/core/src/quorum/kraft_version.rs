@@ -47,7 +47,7 @@ impl Leadership {
             if let Some(commit) = self.earlier_upgrade(draft) {
                 return Ok(commit);
             }
-            check_support(draft.image(), Feature::KRaftVersion.name(), DYNAMIC)?;
+            check_support(draft.image(), self.member().id(), Feature::KRaftVersion.name(), DYNAMIC)?;
             heard?;
 
             let voters = self.member().voters().into_iter().map(|voter| self.dynamic_entry(voter));

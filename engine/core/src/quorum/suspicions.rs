@@ -36,11 +36,15 @@ impl Member {
 
     /// An only voter corrects its address when it leads.
     fn has_other_address(&self) -> Option<String> {
+        if self.kraft_version() == 0 || self.is_only_voter() {
+            return None;
+        }
+
         let address = |voter: &Voter| Some(self.config().controller_endpoint(&voter.endpoints)?.address());
         let stored = address(self.own_entry(&self.voters())?)?;
         let configured = address(&self.configured_entry()?)?;
 
-        (self.kraft_version() > 0 && stored != configured && !self.is_only_voter()).then(|| {
+        (stored != configured).then(|| {
             format!(
                 "the voter set has this node at {stored:?}, but its listener is {configured:?}; if it has moved, \
                  call `update_voter` on the leader"

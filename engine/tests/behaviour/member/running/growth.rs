@@ -104,12 +104,13 @@ fn the_upgrade_waits_for_each_voter() {
 }
 
 #[test]
-fn the_upgrade_is_refused_until_each_registered_node_supports_it() {
+fn the_upgrade_is_refused_until_each_other_registered_node_supports_it() {
     let quorum = Running::new(1, 1);
     quorum.run(async {
         let (_, leadership) = quorum.settled().await;
         let old = RegisterControllerRecord { controller_id: 7, ..Default::default() };
-        let _ = leadership.append([old]).unwrap();
+        let own = RegisterControllerRecord { controller_id: quorum.nodes[0].id().0, ..old };
+        let _ = leadership.append([own, old]).unwrap();
         let refusal = refusal(leadership.upgrade_kraft_version().await);
         assert!(matches!(refusal, QuorumError::LevelNotSupported { node: NodeId(7), .. }));
 
