@@ -47,6 +47,14 @@ pub(crate) enum Marker {
     Abort,
 }
 
+/// What became of a record without a conflict.
+pub(crate) enum Effect {
+    Applied,
+    ReplacedConfig(Option<Arc<ConfigValue>>),
+    Marker(Marker),
+    LeftOut(Missing),
+}
+
 impl Draft {
     /// Continues with another state.
     pub(crate) fn reset(&mut self, state: &State) {
@@ -122,7 +130,15 @@ impl Draft {
         if let Some(missing) = Missing::of(record) {
             self.lacks(offset, missing);
         }
-        self.apply_record(offset, record).or_else(|conflict| self.conflict(offset, conflict).map(|()| None))
+
+        match self.state.apply(&mut self.editor, record) {
+            Ok(Effect::Applied) => {}
+            Ok(Effect::ReplacedConfig(old)) => self.replaced_config = old,
+            Ok(Effect::Marker(marker)) => return Ok(Some(marker)),
+            Ok(Effect::LeftOut(missing)) => self.lacks(offset, missing),
+            Err(conflict) => self.conflict(offset, conflict)?,
+        }
+        Ok(None)
     }
 
     /// Must come before the state is used.
@@ -144,77 +160,83 @@ impl Draft {
     pub(crate) fn lacks(&mut self, offset: i64, missing: Missing) {
         self.incomplete.get_or_insert(Incomplete { offset, missing });
     }
-
-    fn apply_record(&mut self, offset: i64, record: &MetadataRecord<'_>) -> Result<Option<Marker>, Conflict> {
-        use MetadataRecord as R;
-        let Draft { state, editor, .. } = self;
-        match record {
-            R::BeginTransaction(_) => return Ok(Some(Marker::Begin)),
-            R::EndTransaction(_) => return Ok(Some(Marker::End)),
-            R::AbortTransaction(_) => return Ok(Some(Marker::Abort)),
-            R::NoOp(_) => {}
-            R::ZkMigrationState(record) => state.set_migration(Some(record.zk_migration_state)),
-            R::FeatureLevel(record) => state.set_feature(record),
-            R::ClusterId(record) => state.set_cluster_id(record.cluster_id)?,
-            R::RegisterBroker(record) => state.brokers.insert(record.broker_id, Broker::of(record)),
-            R::UnregisterBroker(record) => state.brokers.set(record.broker_id, None),
-            R::FenceBroker(record) => state.broker(record.id, record.epoch)?.fenced = true,
-            R::UnfenceBroker(record) => state.broker(record.id, record.epoch)?.fenced = false,
-            R::BrokerRegistrationChange(record) => {
-                state.broker(record.broker_id, record.broker_epoch)?.change(record)?;
-            }
-            R::RegisterController(record) => {
-                state.controllers.insert(record.controller_id, Controller::of(record))
-            }
-            R::UnregisterController(record) => state.controllers.set(record.controller_id, None),
-            R::Topic(record) => editor.create(&mut state.topics, record.topic_id, record.name)?,
-            R::RemoveTopic(record) => {
-                let topic = editor.remove(&mut state.topics, record.topic_id)?;
-                state.configs.remove(&ConfigResource::topic(topic.name()));
-            }
-            R::Partition(record) => editor.set(&mut state.topics, record)?,
-            R::PartitionChange(record) => {
-                editor.changes_of(&mut state.topics, record.topic_id).change(record)?
-            }
-            R::ClearElr(record) => editor.clear_elr(&mut state.topics, record.topic_name)?,
-            R::Config(record) => {
-                let resource = ConfigResource::of(record);
-                self.replaced_config =
-                    state.configs.set_inner(resource, record.name.into(), ConfigValue::of(record));
-            }
-            R::ClientQuota(record) => {
-                state.quotas.set_inner(QuotaEntity::of(record), record.key.into(), Quota::of(record));
-            }
-            R::ProducerIds(record) => {
-                state.next_producer_id = Some(record.next_producer_id).filter(|id| *id >= 0)
-            }
-            R::AccessControlEntry(record) => state.acls.insert(record.id, Acl::of(record)),
-            R::RemoveAccessControlEntry(record) => {
-                state.acls.remove(&record.id).ok_or(Conflict::UnknownAcl(record.id))?;
-            }
-            R::UserScramCredential(record) => {
-                let user = ScramUser { mechanism: record.mechanism, name: record.name.into() };
-                state.scram_credentials.insert(user, ScramCredential::of(record));
-            }
-            R::RemoveUserScramCredential(record) => {
-                let user = ScramUser { mechanism: record.mechanism, name: record.name.into() };
-                state.scram_credentials.remove(&user);
-            }
-            R::DelegationToken(record) => {
-                state.delegation_tokens.insert(record.token_id.into(), DelegationToken::of(record));
-            }
-            R::RemoveDelegationToken(record) => state.delegation_tokens.set(record.token_id.into(), None),
-            // Also a type that the codecs know, but this list does not.
-            _ => self.lacks(
-                offset,
-                Missing::Record { api_key: record.api_key(), version: record.highest_version() },
-            ),
-        }
-        Ok(None)
-    }
 }
 
 impl State {
+    /// Changes of topics may stay in the editor.
+    #[inline]
+    pub(crate) fn apply(
+        &mut self,
+        editor: &mut TopicEditor,
+        record: &MetadataRecord<'_>,
+    ) -> Result<Effect, Conflict> {
+        use MetadataRecord as R;
+        match record {
+            R::BeginTransaction(_) => return Ok(Effect::Marker(Marker::Begin)),
+            R::EndTransaction(_) => return Ok(Effect::Marker(Marker::End)),
+            R::AbortTransaction(_) => return Ok(Effect::Marker(Marker::Abort)),
+            R::NoOp(_) => {}
+            R::ZkMigrationState(record) => self.set_migration(Some(record.zk_migration_state)),
+            R::FeatureLevel(record) => self.set_feature(record),
+            R::ClusterId(record) => self.set_cluster_id(record.cluster_id)?,
+            R::RegisterBroker(record) => self.brokers.insert(record.broker_id, Broker::of(record)),
+            R::UnregisterBroker(record) => self.brokers.set(record.broker_id, None),
+            R::FenceBroker(record) => self.broker(record.id, record.epoch)?.fenced = true,
+            R::UnfenceBroker(record) => self.broker(record.id, record.epoch)?.fenced = false,
+            R::BrokerRegistrationChange(record) => {
+                self.broker(record.broker_id, record.broker_epoch)?.change(record)?;
+            }
+            R::RegisterController(record) => {
+                self.controllers.insert(record.controller_id, Controller::of(record))
+            }
+            R::UnregisterController(record) => self.controllers.set(record.controller_id, None),
+            R::Topic(record) => editor.create(&mut self.topics, record.topic_id, record.name)?,
+            R::RemoveTopic(record) => {
+                let topic = editor.remove(&mut self.topics, record.topic_id)?;
+                self.configs.remove(&ConfigResource::topic(topic.name()));
+            }
+            R::Partition(record) => editor.set(&mut self.topics, record)?,
+            R::PartitionChange(record) => {
+                editor.changes_of(&mut self.topics, record.topic_id).change(record)?
+            }
+            R::ClearElr(record) => editor.clear_elr(&mut self.topics, record.topic_name)?,
+            R::Config(record) => {
+                let resource = ConfigResource::of(record);
+                let old = self.configs.set_inner(resource, record.name.into(), ConfigValue::of(record));
+                return Ok(Effect::ReplacedConfig(old));
+            }
+            R::ClientQuota(record) => {
+                self.quotas.set_inner(QuotaEntity::of(record), record.key.into(), Quota::of(record));
+            }
+            R::ProducerIds(record) => {
+                self.next_producer_id = Some(record.next_producer_id).filter(|id| *id >= 0)
+            }
+            R::AccessControlEntry(record) => self.acls.insert(record.id, Acl::of(record)),
+            R::RemoveAccessControlEntry(record) => {
+                self.acls.remove(&record.id).ok_or(Conflict::UnknownAcl(record.id))?;
+            }
+            R::UserScramCredential(record) => {
+                let user = ScramUser { mechanism: record.mechanism, name: record.name.into() };
+                self.scram_credentials.insert(user, ScramCredential::of(record));
+            }
+            R::RemoveUserScramCredential(record) => {
+                let user = ScramUser { mechanism: record.mechanism, name: record.name.into() };
+                self.scram_credentials.remove(&user);
+            }
+            R::DelegationToken(record) => {
+                self.delegation_tokens.insert(record.token_id.into(), DelegationToken::of(record));
+            }
+            R::RemoveDelegationToken(record) => self.delegation_tokens.set(record.token_id.into(), None),
+            // Also a type that the codecs know, but this list does not.
+            _ => {
+                let missing =
+                    Missing::Record { api_key: record.api_key(), version: record.highest_version() };
+                return Ok(Effect::LeftOut(missing));
+            }
+        }
+        Ok(Effect::Applied)
+    }
+
     fn set_feature(&mut self, record: &FeatureLevelRecord<'_>) {
         let level = record.feature_level;
         if record.name == METADATA_VERSION {

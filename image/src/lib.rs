@@ -15,6 +15,7 @@
 mod config_packer;
 mod difference;
 mod draft;
+mod editor;
 pub mod effects;
 mod entry;
 mod error;
@@ -46,6 +47,7 @@ mod tree;
 mod tree_difference;
 #[cfg(test)]
 mod tree_tests;
+mod undo;
 mod waiting_changes;
 mod write;
 
@@ -67,3 +69,9 @@ pub use security::{Acl, DelegationToken, ScramCredential, ScramUser};
 pub use settings::{ConfigResource, ConfigValue, Quota, QuotaEntity, Settings};
 pub use topics::{Topic, Topics};
 pub use write::{SnapshotRecords, WriteError};
+
+/// Only for `kraftlog-core`. It can change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::editor::{Editor, Refused};
+}

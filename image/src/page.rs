@@ -61,7 +61,12 @@ impl Page {
 
     /// The partition with this id, which must belong to this page.
     pub(crate) fn get(&self, id: i32) -> Option<Partition<'_>> {
-        Some(unpack(id, &self.bytes[self.place(id)?], &self.reader))
+        Some(unpack(id, self.entry(id)?, &self.reader))
+    }
+
+    #[inline(always)]
+    pub(crate) fn entry(&self, id: i32) -> Option<&[u8]> {
+        Some(&self.bytes[self.place(id)?])
     }
 
     /// The partitions in ascending order. `number` is the number of this page.
@@ -76,16 +81,16 @@ impl Page {
         }
     }
 
-    /// For [`prefetch`](crate::prefetch): the first entry and the ends.
+    /// For [`prefetch`](crate::prefetch): the count of references and the ends.
     #[inline(always)]
     pub(crate) fn touch(&self) -> usize {
-        touch_bytes(&self.bytes)
+        Arc::strong_count(&self.bytes) ^ touch_bytes(&self.bytes)
     }
 
     /// For [`prefetch`](crate::prefetch): the entry of this partition.
     #[inline(always)]
     pub(crate) fn touch_entry(&self, id: i32) -> usize {
-        self.place(id).map_or(0, |place| touch_bytes(&self.bytes[place]))
+        self.entry(id).map_or(0, touch_bytes)
     }
 
     /// Where the entry of a partition is.
@@ -242,11 +247,21 @@ impl PageEditor {
         if self.spare.len() == place.len() {
             Arc::make_mut(&mut page.bytes)[place].copy_from_slice(&self.spare);
         } else {
-            self.begin(Some(page));
-            self.place_spare(partition_id);
-            page.bytes = self.seal();
+            self.rebuild_with_spare(page, partition_id);
         }
         Ok(())
+    }
+
+    /// Takes a [`change`](PageEditor::change) back.
+    pub(crate) fn restore(&mut self, page: &mut Page, id: i32, entry: &[u8]) {
+        entry.clone_into(&mut self.spare);
+        self.rebuild_with_spare(page, id);
+    }
+
+    fn rebuild_with_spare(&mut self, page: &mut Page, id: i32) {
+        self.begin(Some(page));
+        self.place_spare(id);
+        page.bytes = self.seal();
     }
 
     /// The page with all changes. `None` if there are none. The next call must be `begin` or `change`.

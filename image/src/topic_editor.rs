@@ -28,6 +28,18 @@ impl TopicChanges<'_> {
         let (pages, editor) = self.0.as_mut().ok_or(Conflict::UnknownTopic(record.topic_id))?;
         editor.change(pages.get_mut(record.partition_id.div_euclid(SLOTS)), record)
     }
+
+    /// The packed form of a partition.
+    pub(crate) fn entry(&self, id: i32) -> Option<&[u8]> {
+        let (pages, _) = self.0.as_ref()?;
+        pages.get(id.div_euclid(SLOTS))?.entry(id)
+    }
+
+    /// Gives a partition an [`entry`](Self::entry) back that it had.
+    pub(crate) fn restore(&mut self, id: i32, entry: &[u8]) {
+        let (pages, editor) = self.0.as_mut().expect("a change removes no topic");
+        editor.restore(pages.get_mut(id.div_euclid(SLOTS)).expect("a change removes no page"), id, entry);
+    }
 }
 
 impl TopicEditor {

@@ -5,7 +5,7 @@
 use crate::map::{Change, Map};
 use crate::page::{Page, PageIter, SLOTS};
 use crate::partition::Partition;
-use crate::prefetch::{WINDOW, touch_all, touch_bytes};
+use crate::prefetch::{WINDOW, touch_all};
 use crate::tree::{Iter, Tree};
 use kraftlog_codecs::metadata::ReplicaTable;
 use kraftlog_codecs::uuid::Uuid;
@@ -65,21 +65,26 @@ impl Topics {
         self.ids.iter().map(|(_, id)| self.by_id(*id).expect("both maps have the same topics"))
     }
 
-    /// Reads what changes of these partitions will need, as [`prefetch`](crate::prefetch) does.
-    pub(crate) fn touch(&self, partitions: impl Iterator<Item = (Uuid, i32)>) {
-        let (mut topics, mut pages, mut last) = ([None; WINDOW], [None; WINDOW], None);
-        for (topic, (topic_id, id)) in topics.iter_mut().zip(partitions) {
-            last = last
-                .filter(|(last, _)| *last == topic_id)
-                .or_else(|| Some((topic_id, self.by_id(topic_id)?)));
-            *topic = last.map(|(_, topic)| (topic, id));
+    /// Reads what changes of one window of partitions will need, as [`prefetch`](crate::prefetch) does.
+    /// Returns their topics.
+    pub(crate) fn touch(
+        &self,
+        partitions: impl Iterator<Item = (Uuid, i32)>,
+    ) -> [Option<&Arc<Topic>>; WINDOW] {
+        let (mut topic_ids, mut ids, mut count) = ([Uuid::ZERO; WINDOW], [0; WINDOW], 0);
+        for partition in partitions {
+            (topic_ids[count], ids[count]) = partition;
+            count += 1;
         }
-        touch_all(topics.iter().flatten(), |(topic, _)| touch_bytes(topic.name()));
-        for (page, (topic, id)) in pages.iter_mut().zip(topics.iter().flatten()) {
-            *page = topic.pages.get(id.div_euclid(SLOTS)).map(|page| (page, *id));
-        }
+
+        let topics = self.by_id.0.get_window(&topic_ids[..count]);
+        touch_all(topics.into_iter().flatten(), |topic| Arc::strong_count(topic) ^ topic.pages.later.len());
+
+        let pages: [_; WINDOW] =
+            std::array::from_fn(|at| Some((topics[at]?.pages.get(ids[at].div_euclid(SLOTS))?, ids[at])));
         touch_all(pages.iter().flatten(), |(page, _)| page.touch());
         touch_all(pages.iter().flatten(), |(page, id)| page.touch_entry(*id));
+        topics
     }
 
     /// The number of topics.

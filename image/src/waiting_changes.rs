@@ -11,6 +11,7 @@ use crate::topics::Topics;
 use kraftlog_codecs::metadata::{MetadataRecord, PartitionChangeRecord};
 use kraftlog_codecs::uuid::Uuid;
 use std::ops::Range;
+use std::sync::Arc;
 
 /// More records than these bytes do not wait.
 const BYTES_MAX: usize = 8 << 20;
@@ -70,7 +71,9 @@ impl WaitingChanges {
         for window in self.changes.chunks(WINDOW) {
             if window.len() > 1 {
                 touch_all(window, |change| touch_bytes(bytes_of(change)));
-                topics.touch(window.iter().map(|change| (change.topic_id, change.partition_id)));
+                let found = topics.touch(window.iter().map(|change| (change.topic_id, change.partition_id)));
+                // The copy of a topic counts a reference to its name.
+                touch_all(found.into_iter().flatten(), |topic| Arc::strong_count(&topic.name));
             }
             for of_topic in window.chunk_by(|one, next| one.topic_id == next.topic_id) {
                 let mut topic = editor.changes_of(topics, of_topic[0].topic_id);
@@ -103,7 +106,7 @@ impl WaitingChanges {
 
 /// Gives the record to `visit` if it is a partition change whose fields are all known.
 #[inline(always)]
-fn with_change<T>(value: &[u8], visit: impl FnOnce(&PartitionChangeRecord<'_>) -> T) -> Option<T> {
+pub(crate) fn with_change<T>(value: &[u8], visit: impl FnOnce(&PartitionChangeRecord<'_>) -> T) -> Option<T> {
     if let Some(record) = PartitionChangeRecord::decode_isr_and_leader(value) {
         return Some(visit(&record));
     }
