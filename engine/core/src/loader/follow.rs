@@ -3,6 +3,7 @@
 //! Order: apply a step; store a cluster id that it brought; publish the image; begin a snapshot that is due. So after a crash, the
 //! node knows each cluster id that a reader has seen.
 
+use super::demand::Demand;
 use super::error::LoadError;
 use super::load::load;
 use super::published::Published;
@@ -33,6 +34,7 @@ pub(super) struct LoaderLane {
     /// Where the cluster id is stored.
     pub(super) identity: Option<Arc<IdentityFiles>>,
     pub(super) published: Arc<Observed<Published>>,
+    pub(super) demand: Arc<Demand>,
 }
 
 impl LoaderLane {
@@ -73,19 +75,24 @@ impl LoaderLane {
 
     async fn apply_all(&self) -> Result<Infallible, LoadError> {
         let (mut replay, mut state) = (self.log.replay(None).offering_snapshots(), State::default());
-        // Under constant load, a replay may never catch up. So it is enough to reach what was committed at the last image.
+        // Under constant load, a replay may never catch up. So it is enough to reach what was committed
+        // when the work on this image began.
         let mut goal = self.log.high_watermark();
+        let (rt, mut working_since) = (self.log.rt(), None);
         loop {
             let step = self.with_retries(async || self.next_step(&mut replay, &mut state).await).await?;
             let of_log = match &step {
                 Replayed::Batch(batch) => Some(batch.header()),
                 _ => None,
             };
+            if of_log.is_some() && working_since.is_none() {
+                (goal, working_since) = (self.log.high_watermark(), Some(rt.monotonic()));
+            }
+
             self.advance_to(&step, &mut state)?;
-            let has_begin =
-                state.apply(&step).inspect_err(|error| self.keep_records(error, replay.next_offset()))?;
-            if let Some(batch) = of_log.filter(|_| has_begin) {
-                snapshots::note_begin(&self.log, &self.published, Offset(batch.base_offset));
+            state.apply(&step).inspect_err(|error| self.keep_records(error, replay.next_offset()))?;
+            if let Replayed::Batch(batch) = &step {
+                snapshots::note_begin(&self.log, &self.published, batch);
             }
             if let Some(batch) = of_log.filter(|batch| batch.next_offset() >= goal.0) {
                 state.advance(Offset(batch.next_offset()), Epoch(batch.leader_epoch))?;
@@ -94,13 +101,15 @@ impl LoaderLane {
             }
             state.make_image().inspect_err(|error| self.keep_records(error, replay.next_offset()))?;
             self.with_retries(async || self.store_cluster_id(&state).await).await?;
-            goal = self.log.high_watermark();
             self.publish(&state);
             snapshots::begin_if_due(&self.log, &self.published);
 
             // Earlier images have left free memory in the heaps of many threads. The last one was dropped only by `publish`.
             if std::mem::take(&mut state.needs_trim) {
                 heap::trim();
+            }
+            if let Some(since) = working_since.take() {
+                self.demand.rest(&**rt, rt.monotonic().saturating_sub(since)).await;
             }
         }
     }
@@ -116,7 +125,7 @@ impl LoaderLane {
                 Replayed::Batch(batch) if batch.header().next_offset() > offset.0 => break,
                 Replayed::CaughtUp(_) => break,
                 step => state.apply(&step)?,
-            };
+            }
         }
         state.make_image()?;
         if state.replayed.end() > published {

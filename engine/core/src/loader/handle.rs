@@ -1,5 +1,6 @@
 //! What a program calls to start a loader and to get its images.
 
+use super::demand::Demand;
 use super::error::LoadError;
 use super::follow::{LANE, LoaderLane};
 use super::published::Published;
@@ -29,6 +30,7 @@ use std::sync::Arc;
 pub struct Loader {
     log: MetadataLog,
     published: Arc<Observed<Published>>,
+    demand: Arc<Demand>,
     /// The end of the last image that `next` has returned.
     seen: Offset,
     /// Its drop stops the lane.
@@ -54,12 +56,17 @@ impl Loader {
 
     /// The newest image. It is empty until the loader has read all that was committed at its start, and stays the same after the loader
     /// has stopped; see [`status`](Loader::status).
+    ///
+    /// While nobody asks for images, a busy loader makes one only about every 100 ms. To see a certain record,
+    /// use [`wait_for`](Loader::wait_for).
     pub fn image(&self) -> Image {
+        self.demand.raise();
         self.published.with(|published| published.image.clone())
     }
 
     /// The newest image with its voters and the leader, whether it has caught up, and whether the loader has stopped. It does not wait.
     pub fn status(&self) -> LoaderStatus {
+        self.demand.raise();
         let Published { image, voters, replayed, ended, .. } = self.published.view();
         LoaderStatus {
             image,
@@ -168,13 +175,19 @@ impl Loader {
 
     fn start_with(log: &MetadataLog, identity: Option<Arc<IdentityFiles>>) -> Result<Loader, LoadError> {
         let published = Arc::new(Observed::new(Published::default()));
-        let lane = Arc::new(LoaderLane { log: log.clone(), identity, published: Arc::clone(&published) });
+        let demand = Arc::new(Demand::new());
+        let lane = Arc::new(LoaderLane {
+            log: log.clone(),
+            identity,
+            demand: Arc::clone(&demand),
+            published: Arc::clone(&published),
+        });
         let (wanted, is_dropped) = oneshot();
 
         // The drop of the lane tells the readers why it has ended.
         log.shared()
             .spawn_lane_keeping(LANE, Arc::clone(&lane), |_, _| lane.run(is_dropped.into_answer()))?;
-        Ok(Loader { log: log.clone(), published, seen: Offset::ZERO, _wanted: Arc::new(wanted) })
+        Ok(Loader { log: log.clone(), published, demand, seen: Offset::ZERO, _wanted: Arc::new(wanted) })
     }
 
     /// The offset at which the loader has caught up.
@@ -183,8 +196,13 @@ impl Loader {
     }
 
     async fn wait(&self, is_ready: impl Fn(&Published) -> bool) -> Result<Published, LoadError> {
-        let answer =
-            |published| if is_ready(&published) { Some(Ok(published)) } else { published.ended.map(Err) };
+        let answer = |published| {
+            if is_ready(&published) {
+                return Some(Ok(published));
+            }
+            self.demand.raise();
+            published.ended.map(Err)
+        };
         self.published.wait(answer).await.unwrap_or(Err(LoadError::Closed))
     }
 }

@@ -35,6 +35,7 @@
 //! [`load_threads`](crate::LogConfig::load_threads) threads `kraftlog-snapshot-read` load a snapshot. `io/src/buf.rs` gives them
 //! their memory, and `io/src/heap.rs` returns it to the system.
 
+mod demand;
 mod error;
 mod follow;
 mod handle;

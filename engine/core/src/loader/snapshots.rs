@@ -10,6 +10,7 @@ use crate::contents::marks::Mark;
 use crate::contents::observed::Observed;
 use crate::lane::shared::snapshots::check_is_newer;
 use crate::log::handle::MetadataLog;
+use crate::log::replay::ReplayBatch;
 use crate::log::snapshot::write::{Frozen, SnapshotWriter};
 use crate::sync::oneshot::{Receiver, oneshot};
 use crate::values::ids::{Epoch, Offset, SnapshotId};
@@ -66,10 +67,14 @@ pub(super) async fn replace_lost(log: &MetadataLog, published: &Arc<Observed<Pub
     }
 }
 
-/// Remembers that the committed batch at `base` begins a transaction.
-pub(super) fn note_begin(log: &MetadataLog, published: &Observed<Published>, base: Offset) {
-    if !is_end_of_newest(log, published.with(|published| published.begin_batch)) {
-        published.change_quietly(|published| published.begin_batch = Some(base));
+/// Remembers a committed batch whose first record begins a transaction. With a record before the marker, as a
+/// `Leadership` writes it, Kafka can start from a snapshot that ends at the batch.
+pub(super) fn note_begin(log: &MetadataLog, published: &Observed<Published>, batch: &ReplayBatch) {
+    let Ok(Some(Ok(first))) = batch.records().map(|mut records| records.next()) else { return };
+    if Mark::of_value(first.payload()) == Some(Mark::Begin)
+        && !is_end_of_newest(log, published.with(|published| published.begin_batch))
+    {
+        published.change_quietly(|published| published.begin_batch = Some(Offset(first.offset)));
     }
 }
 

@@ -7,7 +7,6 @@ use crate::log::replay::{ReplayError, Replayed};
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_image::{Image, PackedBatch, Replayer, SnapshotLoader};
-use std::cell::Cell;
 use std::num::NonZeroUsize;
 
 #[derive(Default)]
@@ -72,18 +71,12 @@ impl State {
 
     /// Notes that no metadata record below this offset follows. `epoch` is that of the record before it.
     pub(super) fn advance(&mut self, end_offset: Offset, epoch: Epoch) -> Result<(), LoadError> {
-        self.apply(&Replayed::CaughtUp(SnapshotId { end_offset, epoch })).map(drop)
+        self.apply(&Replayed::CaughtUp(SnapshotId { end_offset, epoch }))
     }
 
-    /// Returns true if the step has a Begin marker.
-    pub(super) fn apply(&mut self, step: &Replayed) -> Result<bool, LoadError> {
+    pub(super) fn apply(&mut self, step: &Replayed) -> Result<(), LoadError> {
         self.apply_to_image(step)?;
-        let has_begin = Cell::new(false);
-        let is_marked = |value: &[u8]| {
-            Mark::of_value(value)
-                .inspect(|mark| has_begin.set(has_begin.get() || *mark == Mark::Begin))
-                .is_some()
-        };
+        let is_marked = |value: &[u8]| Mark::of_value(value).is_some();
         // The image has decoded the other records.
         if let Err(error) = self.replayed.apply_selected(step, is_marked) {
             self.broken_rule.get_or_insert(error);
@@ -93,7 +86,7 @@ impl State {
         }
         // A newer Kafka may have other rules.
         let knows_rules = self.image().incomplete().is_none();
-        self.broken_rule.take_if(|_| knows_rules).map_or(Ok(has_begin.get()), |error| Err(error.into()))
+        self.broken_rule.take_if(|_| knows_rules).map_or(Ok(()), |error| Err(error.into()))
     }
 
     fn apply_to_image(&mut self, step: &Replayed) -> Result<(), LoadError> {
