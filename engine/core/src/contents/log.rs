@@ -472,8 +472,8 @@ impl Contents {
         self.outside_transaction(end) == end && !self.marks.begins_at(end)
     }
 
-    pub(crate) fn recent(&self) -> &RecentBatches {
-        &self.recent
+    pub(crate) fn recent_mut(&mut self) -> &mut RecentBatches {
+        &mut self.recent
     }
 
     pub(crate) fn snapshots(&self) -> &Catalog {

@@ -197,7 +197,7 @@ fn apply(contents: &mut Contents, plain: &mut Plain, change: &Change) {
     plain.committed = plain.committed.max(plain.high_watermark.min(plain.durable_end));
 }
 
-fn compare(contents: &Contents, plain: &Plain) {
+fn compare(contents: &mut Contents, plain: &Plain) {
     contents.check();
     let ends = contents.ends();
     let found = (ends.start.0, ends.end.0, ends.durable_end.0, ends.high_watermark.0, ends.generation);
@@ -215,8 +215,8 @@ fn compare(contents: &Contents, plain: &Plain) {
             assert_eq!(placed.bytes, plain.bytes(segment, next));
             assert!(placed.floor.position <= plain.bytes(segment, batch.base));
         }
-        if let Some(recent) = contents.recent().read(Offset(batch.base), Offset(end), 1) {
-            assert_eq!((recent[0].base.0, recent[0].next.0), (batch.base, batch.next));
+        if let Some(recent) = contents.recent_mut().read(Offset(batch.base), Offset(end), 1) {
+            assert_eq!((recent[0].start.0, recent[0].next.0), (batch.base, batch.next));
         }
     }
     let last = contents.state(false, 0, 0).last.map(|last| LastBatch { crc: 0, ..last });
@@ -229,7 +229,7 @@ proptest! {
         let (mut contents, mut plain) = empty();
         for change in &changes {
             apply(&mut contents, &mut plain, change);
-            compare(&contents, &plain);
+            compare(&mut contents, &plain);
         }
     }
 }

@@ -5,16 +5,21 @@
 //! A small append has its buffer in a shared block (`lane/shared/small_batches.rs`), whose unused end does not count.
 
 use crate::values::ids::Offset;
-use bytes::Bytes;
+use crate::values::outcome::read::Fetched;
+use bytes::{Bytes, BytesMut};
 use kraftlog_codecs::batch::BatchHeader;
 use std::collections::VecDeque;
+use std::ops::Range;
+
+/// A larger answer is not copied under the lock of the log, and not kept.
+const SHARED_BYTES_MAX: usize = 32 << 10;
 
 /// One checked batch of the log.
 #[derive(Debug, Clone)]
-pub(crate) struct RecentBatch {
-    pub(crate) base: Offset,
-    pub(crate) next: Offset,
-    pub(crate) bytes: Bytes,
+struct RecentBatch {
+    base: Offset,
+    next: Offset,
+    bytes: Bytes,
     /// Size of the buffer that the batch shares with others, if it is the last one in it; otherwise 0.
     buffer_bytes: usize,
 }
@@ -25,11 +30,18 @@ pub(crate) struct RecentBatches {
     batches: VecDeque<RecentBatch>,
     bytes: usize,
     bytes_max: usize,
+    /// The last answer with several small batches. It does not count in `bytes`.
+    shared: Fetched,
 }
 
 impl RecentBatches {
     pub(crate) fn new(bytes_max: usize) -> RecentBatches {
-        RecentBatches { batches: VecDeque::new(), bytes: 0, bytes_max }
+        RecentBatches {
+            batches: VecDeque::new(),
+            bytes: 0,
+            bytes_max,
+            shared: Fetched::nothing(Offset::ZERO),
+        }
     }
 
     /// Adds the batches of one append, which fill `buffer` completely and were written at the log end.
@@ -55,8 +67,7 @@ impl RecentBatches {
 
     /// Forgets everything.
     pub(crate) fn clear(&mut self) {
-        self.batches.clear();
-        self.bytes = 0;
+        *self = RecentBatches::new(self.bytes_max);
     }
 
     /// First and next offset of the cached batches.
@@ -66,22 +77,53 @@ impl RecentBatches {
 
     /// Complete batches from the one that contains `from`, at most `bytes_max` bytes but at least one batch, none
     /// that ends above `limit`. `None` if the cache does not reach back to `from`.
-    pub(crate) fn read(&self, from: Offset, limit: Offset, bytes_max: usize) -> Option<Vec<RecentBatch>> {
-        if self.batches.front()?.base > from {
+    ///
+    /// Small batches come as one piece.
+    pub(crate) fn read(&mut self, from: Offset, limit: Offset, bytes_max: usize) -> Option<Vec<Fetched>> {
+        if self.batches.front()?.base > from || self.batches.back()?.next <= from {
             return None;
         }
+
         let first = self.batches.partition_point(|batch| batch.next <= from);
-        let mut found = Vec::new();
-        let mut bytes = 0usize;
+        let (mut end, mut bytes) = (first, 0);
         for batch in self.batches.range(first..) {
-            bytes += batch.bytes.len();
-            if batch.next > limit || (bytes > bytes_max && !found.is_empty()) {
+            if batch.next > limit || (bytes + batch.bytes.len() > bytes_max && end > first) {
                 break;
             }
-            found.push(batch.clone());
+            (end, bytes) = (end + 1, bytes + batch.bytes.len());
         }
-        (!found.is_empty() || first < self.batches.len()).then_some(found)
+
+        if end - first > 1 && bytes <= SHARED_BYTES_MAX {
+            return Some(vec![self.share(first..end, bytes)]);
+        }
+        Some(self.pieces(first..end))
     }
+
+    /// Followers at the log end ask for the same batches, or for the last ones of them. So they get one buffer.
+    fn share(&mut self, indexes: Range<usize>, bytes: usize) -> Fetched {
+        let (start, next) = (self.batches[indexes.start].base, self.batches[indexes.end - 1].next);
+        if self.shared.next != next || self.shared.start > start {
+            self.shared = join(start, self.pieces(indexes));
+        }
+        Fetched { start, next, bytes: self.shared.bytes.slice(self.shared.bytes.len() - bytes..) }
+    }
+
+    fn pieces(&self, indexes: Range<usize>) -> Vec<Fetched> {
+        let piece =
+            |batch: &RecentBatch| Fetched { start: batch.base, next: batch.next, bytes: batch.bytes.clone() };
+        self.batches.range(indexes).map(piece).collect()
+    }
+}
+
+/// One piece is returned as it is; several are copied into one buffer.
+pub(crate) fn join(from: Offset, mut pieces: Vec<Fetched>) -> Fetched {
+    let [first, .., last] = &pieces[..] else { return pieces.pop().unwrap_or(Fetched::nothing(from)) };
+
+    let mut bytes = BytesMut::with_capacity(pieces.iter().map(|piece| piece.bytes.len()).sum());
+    for piece in &pieces {
+        bytes.extend_from_slice(&piece.bytes);
+    }
+    Fetched { start: first.start, next: last.next, bytes: bytes.freeze() }
 }
 
 #[cfg(test)]
@@ -105,6 +147,11 @@ mod tests {
         bytes
     }
 
+    fn read(cache: &mut RecentBatches, offsets: Range<i64>, bytes_max: usize) -> Fetched {
+        let from = Offset(offsets.start);
+        join(from, cache.read(from, Offset(offsets.end), bytes_max).expect("cached"))
+    }
+
     #[test]
     fn the_oldest_batches_are_dropped_at_the_limit() {
         let mut cache = RecentBatches::new(200);
@@ -112,10 +159,25 @@ mod tests {
             append(&mut cache, at * 2, 1);
         }
         assert!(cache.read(Offset(5), Offset(10), 1000).is_none());
-        let found = cache.read(Offset(7), Offset(10), 1000).expect("cached");
-        assert_eq!(found.iter().map(|batch| batch.base.0).collect::<Vec<_>>(), [6, 8]);
-        assert_eq!(cache.read(Offset(6), Offset(10), 1).expect("cached").len(), 1);
-        assert_eq!(cache.read(Offset(6), Offset(9), 1000).expect("cached").len(), 1);
+        for (from, limit, bytes_max, next) in [(7, 10, 1000, 10), (6, 10, 1, 8), (6, 9, 1000, 8)] {
+            let found = read(&mut cache, from..limit, bytes_max);
+            assert_eq!((found.start, found.next), (Offset(6), Offset(next)));
+        }
+    }
+
+    #[test]
+    fn readers_of_the_same_end_share_a_buffer_until_the_cache_is_cleared() {
+        let mut cache = RecentBatches::new(1000);
+        let batch = append(&mut cache, 0, 4) / 4;
+
+        let [short, long, later, earlier] =
+            [4..8, 0..8, 4..8, 0..6].map(|range| read(&mut cache, range, 1000).bytes);
+        assert_eq!((&short[..], &earlier[..]), (&long[2 * batch..], &long[..3 * batch]));
+        assert_eq!(later.as_ptr_range(), long[2 * batch..].as_ptr_range());
+
+        cache.clear();
+        append(&mut cache, 0, 3);
+        assert_ne!(read(&mut cache, 0..6, 1000).bytes.as_ptr(), earlier.as_ptr());
     }
 
     #[test]

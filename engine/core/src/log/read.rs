@@ -4,7 +4,7 @@
 //! returned that ends above the limit: the high watermark for committed reads, the log end for uncommitted ones, and the
 //! durable end for both when the log is fenced.
 
-use crate::contents::recent::RecentBatch;
+use crate::contents::recent::join;
 use crate::lane::shared::ops::{LogOp, ReadOp};
 use crate::log::handle::MetadataLog;
 use crate::metrics::Metrics;
@@ -13,7 +13,6 @@ use crate::sync::oneshot::oneshot;
 use crate::values::config::ANSWER_BYTES_MAX;
 use crate::values::ids::Offset;
 use crate::values::outcome::read::{Fetched, Isolation, ReadError, Wanted};
-use bytes::BytesMut;
 
 impl MetadataLog {
     /// Reads complete batches, starting with the one that contains `from`. Returns at least that one, even if it is larger
@@ -37,7 +36,7 @@ impl MetadataLog {
         shared.check_open()?;
         let bytes_max = bytes_max.min(ANSWER_BYTES_MAX);
 
-        let (wanted, recent) = shared.contents.with(|contents| {
+        let (wanted, recent) = shared.contents.change_quietly(|contents| {
             let ends = contents.ends();
             if from < ends.start || from > ends.end {
                 return Err(ReadError::OutOfRange { offset: from, start: ends.start, end: ends.end });
@@ -47,7 +46,7 @@ impl MetadataLog {
                 Isolation::Uncommitted => ends.end,
             };
             let limit = if ends.is_fenced { limit.min(ends.durable_end) } else { limit };
-            let recent = if from < limit { contents.recent().read(from, limit, bytes_max) } else { None };
+            let recent = if from < limit { contents.recent_mut().read(from, limit, bytes_max) } else { None };
             Ok((Wanted { from, limit, bytes_max, generation: ends.generation }, recent))
         })?;
         if from >= wanted.limit {
@@ -55,7 +54,7 @@ impl MetadataLog {
         }
         if let Some(batches) = recent {
             Metrics::add(&shared.metrics.reads_from_memory, 1);
-            return Ok(join(from, &batches));
+            return Ok(join(from, batches));
         }
         let called = shared.rt.monotonic();
         let (answer, read) = oneshot();
@@ -87,20 +86,4 @@ impl MetadataLog {
     ) -> Result<Fetched, ReadError> {
         block_on(&*self.shared().rt, self.read(from, isolation, bytes_max))
     }
-}
-
-/// One batch is returned as it is; several are copied into one buffer.
-fn join(from: Offset, batches: &[RecentBatch]) -> Fetched {
-    let (Some(first), Some(last)) = (batches.first(), batches.last()) else {
-        return Fetched::nothing(from);
-    };
-    let (start, next) = (first.base, last.next);
-    if batches.len() == 1 {
-        return Fetched { start, next, bytes: first.bytes.clone() };
-    }
-    let mut bytes = BytesMut::with_capacity(batches.iter().map(|batch| batch.bytes.len()).sum());
-    for batch in batches {
-        bytes.extend_from_slice(&batch.bytes);
-    }
-    Fetched { start, next, bytes: bytes.freeze() }
 }
