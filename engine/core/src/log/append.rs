@@ -290,6 +290,26 @@ impl MetadataLog {
         self.queue(share, None, |order| place_as_leader(order, leader, batch, allow))
     }
 
+    /// Queues a batch that continues the records up to `end`, and returns its own end. It gets no ticket, and
+    /// the lane may join it with its neighbours.
+    #[cfg(feature = "loader")]
+    pub(crate) fn queue_for_leadership(
+        &self,
+        share: Share,
+        epoch: Epoch,
+        end: Offset,
+        batch: LeaderBatch,
+    ) -> Result<Offset, AppendError> {
+        let leader = self.as_leader(epoch);
+        let step = self.queue_step(share, None, |order| {
+            place_as_leader(order, leader, batch, |order| order.check_ends_at(end))
+        });
+
+        let answer = AnswerTo::Leadership { joined_calls: Vec::new() };
+        let queued = self.shared().log_queue.push_with(|order| step(order, answer));
+        Ok(queued.map_err(|refused| refused.0)?.end())
+    }
+
     /// Queues one batch at the offset that the caller assigned, for callers that number records themselves and decide
     /// themselves who may append: this call does not look at `quorum-state`. Offset and epoch of the batch are replaced.
     ///

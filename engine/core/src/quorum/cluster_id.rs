@@ -59,7 +59,7 @@ impl Leadership {
     #[doc(alias = "KIP-1262")]
     pub fn upgrade_to_cluster_id_record(&self) -> Result<Commit, EngineError> {
         let end = self.with_draft(|draft| self.append_cluster_id(draft))?;
-        Ok(Commit { term: self.term().clone(), end })
+        Ok(self.commit_of(end))
     }
 
     fn append_cluster_id(&self, draft: &mut Draft) -> Result<Offset, EngineError> {

@@ -7,21 +7,19 @@
 //! They do not validate a request. The name of a topic, the value of a config, and the choice of a leader are the caller's job.
 
 use super::error::QuorumError;
+use super::owners::Owners;
 use crate::values::ids::NodeId;
 use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion};
 use kraftlog_codecs::metadata::{
     AccessControlEntryRecord, Array, ConfigRecord, FeatureLevelRecord, MetadataRecord,
 };
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_image::{Image, REPLICAS_MAX, Replayer, ScramUser};
-use std::collections::{BTreeMap, BTreeSet};
+use kraftlog_image::{Image, REPLICAS_MAX, ScramUser};
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 /// The error says what is wrong. It has no text of the record, which could be a secret.
 type Verdict = Result<(), String>;
-
-/// For the content of each ACL of an append, the last id that had it.
-type AclIds<'a> = BTreeMap<([i8; 4], [&'a str; 3]), Option<Uuid>>;
 
 macro_rules! require {
     ($condition:expr, $($reason:tt)+) => {
@@ -29,40 +27,6 @@ macro_rules! require {
             return Err(format!($($reason)+));
         }
     };
-}
-
-/// A record and an image have different types for an ACL, with the same fields.
-macro_rules! content {
-    ($acl:ident) => {
-        (
-            [$acl.resource_type, $acl.pattern_type, $acl.operation, $acl.permission_type],
-            [&*$acl.resource_name, &*$acl.principal, &*$acl.host],
-        )
-    };
-}
-
-/// Checks each record against `image` and the records before it. `values` are the same records, encoded.
-pub(super) fn check(
-    image: &Image,
-    records: &[MetadataRecord<'_>],
-    values: &[Vec<u8>],
-) -> Result<(), QuorumError> {
-    let mut acl_ids = acl_ids(image, records);
-    let mut changed: Option<Replayer> = None;
-
-    for (index, (record, value)) in records.iter().zip(values).enumerate() {
-        let before = changed.as_ref().map_or(image, Replayer::image);
-        check_record(before, record, &mut acl_ids)
-            .map_err(|reason| QuorumError::NotReplayable { index, reason })?;
-
-        if affects_rules(record) {
-            let replayer = changed.get_or_insert_with(|| Replayer::new(image.clone()));
-            replayer
-                .apply_record(replayer.next_offset(), value)
-                .map_err(|error| QuorumError::Conflict(error.conflict))?;
-        }
-    }
-    Ok(())
 }
 
 /// Each registered node must support this level, which is above 0. As in Kafka, a registration without the
@@ -84,17 +48,9 @@ pub(super) fn check_support(
     Ok(())
 }
 
-/// No rule reads the topics, configs, or quotas of the image. So the most frequent records need no image after each of them.
-fn affects_rules(record: &MetadataRecord<'_>) -> bool {
-    use MetadataRecord as R;
-    let is_of_topic = matches!(
-        record,
-        R::Topic(_) | R::RemoveTopic(_) | R::Partition(_) | R::PartitionChange(_) | R::ClearElr(_)
-    );
-    !is_of_topic && !matches!(record, R::Config(_) | R::ClientQuota(_) | R::NoOp(_))
-}
-
-fn check_record<'a>(image: &Image, record: &MetadataRecord<'a>, acl_ids: &mut AclIds<'a>) -> Verdict {
+/// `image` is the state before the record. No rule may read its topics, which can lack the newest records.
+#[inline]
+pub(super) fn check(image: &Image, owners: &Owners, record: &MetadataRecord<'_>) -> Verdict {
     use MetadataRecord as R;
     match record {
         R::FeatureLevel(record) => check_feature(version_of(image), record)?,
@@ -107,9 +63,11 @@ fn check_record<'a>(image: &Image, record: &MetadataRecord<'a>, acl_ids: &mut Ac
                 .end_points
                 .iter()
                 .try_for_each(|point| check_listener(point.name, point.security_protocol))?;
-            check_log_dirs(image, record.broker_id, record.log_dirs)?;
+            check_log_dirs(image, owners, record.broker_id, record.log_dirs)?;
         }
-        R::BrokerRegistrationChange(record) => check_log_dirs(image, record.broker_id, record.log_dirs)?,
+        R::BrokerRegistrationChange(record) => {
+            check_log_dirs(image, owners, record.broker_id, record.log_dirs)?
+        }
         R::UnregisterBroker(record) => {
             let id = record.broker_id;
             let epoch =
@@ -144,7 +102,7 @@ fn check_record<'a>(image: &Image, record: &MetadataRecord<'a>, acl_ids: &mut Ac
             let next = record.next_producer_id;
             require!(next > last, "next_producer_id is {next}, but must be above {last}");
         }
-        R::AccessControlEntry(record) => check_acl(image, record, acl_ids)?,
+        R::AccessControlEntry(record) => check_acl(image, owners, record)?,
         R::UserScramCredential(record) => check_range("mechanism", record.mechanism, 1..=2)?,
         R::RemoveUserScramCredential(record) => {
             let user = ScramUser { mechanism: record.mechanism, name: record.name.into() };
@@ -199,19 +157,12 @@ fn check_listener(name: &str, security_protocol: i16) -> Verdict {
     check_range("security_protocol", security_protocol, 0..=3)
 }
 
-fn check_log_dirs(image: &Image, broker_id: i32, log_dirs: Array<'_, Uuid>) -> Verdict {
-    if log_dirs.is_empty() {
-        return Ok(());
-    }
-
+fn check_log_dirs(image: &Image, owners: &Owners, broker_id: i32, log_dirs: Array<'_, Uuid>) -> Verdict {
     let mut own = BTreeSet::new();
     for directory in log_dirs {
         require!(own.insert(directory), "log_dirs has directory {directory} twice");
-    }
-
-    for other in image.brokers().values().filter(|broker| broker.id != broker_id) {
-        for directory in &other.log_dirs {
-            require!(!own.contains(directory), "directory {directory} belongs to broker {}", other.id);
+        if let Some(other) = owners.of_directory(image, directory).find(|owner| *owner != broker_id) {
+            return Err(format!("directory {directory} belongs to broker {other}"));
         }
     }
     Ok(())
@@ -231,24 +182,7 @@ fn check_members(isr: Option<Array<'_, i32>>, eligible: Option<Array<'_, i32>>) 
     Ok(())
 }
 
-/// Reads the ACLs of the image once for all records, and only if a record adds one.
-fn acl_ids<'a>(image: &'a Image, records: &[MetadataRecord<'a>]) -> AclIds<'a> {
-    let mut ids = AclIds::new();
-    for record in records {
-        if let MetadataRecord::AccessControlEntry(acl) = record {
-            ids.insert(content!(acl), None);
-        }
-    }
-
-    if !ids.is_empty() {
-        for (id, acl) in image.acls().iter() {
-            ids.entry(content!(acl)).and_modify(|last| *last = Some(*id));
-        }
-    }
-    ids
-}
-
-fn check_acl<'a>(image: &Image, record: &AccessControlEntryRecord<'a>, acl_ids: &mut AclIds<'a>) -> Verdict {
+fn check_acl(image: &Image, owners: &Owners, record: &AccessControlEntryRecord<'_>) -> Verdict {
     // Kafka reads all unknown numbers as one value, so different ACLs would be equal for it. The lower numbers are only for filters.
     check_range("resource_type", record.resource_type, 2..=7)?;
     check_range("pattern_type", record.pattern_type, 3..=4)?;
@@ -257,11 +191,7 @@ fn check_acl<'a>(image: &Image, record: &AccessControlEntryRecord<'a>, acl_ids: 
     check_principal("the principal", record.principal)?;
 
     require!(image.acls().get(&record.id).is_none(), "an ACL with id {} exists", record.id);
-    if let Some(last) = acl_ids.insert(content!(record), Some(record.id)).flatten() {
-        let is_removed = image.acls().get(&last).is_none_or(|acl| content!(acl) != content!(record));
-        require!(is_removed, "an equal ACL exists, with id {last}");
-    }
-    Ok(())
+    owners.of_acl(image, record).map_or(Ok(()), |id| Err(format!("an equal ACL exists, with id {id}")))
 }
 
 fn check_principal(field: &str, principal: &str) -> Verdict {

@@ -4,22 +4,24 @@
 //! `controller_rules.rs` adds what only a Kafka controller demands.
 
 use super::controller_rules;
+use super::encoded::Encoded;
 use super::error::QuorumError;
+use super::owners::Owners;
 use super::term::Term;
 use crate::bootstrap::{ReplayedState, metadata_version_upgrade};
+use crate::contents::marks::Mark;
 use crate::error::EngineError;
-use crate::log::leader_batch::LeaderBatch;
-use crate::values::config::LogConfig;
 use crate::values::error::ErrorKind;
 use crate::values::ids::Offset;
-use kraftlog_codecs::batch::{Batch, HEADER_BYTES, data_record_bytes, patch_offset_and_epoch};
 use kraftlog_codecs::features::MetadataVersion;
-use kraftlog_codecs::metadata::{BeginTransactionRecord, EndTransactionRecord, MetadataRecord, NoOpRecord};
-use kraftlog_image::{Image, Replayer};
+use kraftlog_codecs::metadata::MetadataRecord;
+use kraftlog_image::Image;
+use kraftlog_image::internal::{Editor, Refused};
 
 /// No transaction is open between two calls.
 pub(super) struct Draft {
-    replayer: Replayer,
+    editor: Editor,
+    owners: Owners,
     /// The rules for the cluster id, which an image does not have.
     replayed: ReplayedState,
     /// The end of this leader's last change of the voters. The log knows a change only when it is written.
@@ -30,9 +32,12 @@ pub(super) struct Draft {
 
 impl Draft {
     pub(super) fn new(image: Image, replayed: ReplayedState) -> Result<Draft, EngineError> {
-        check_understood(&image)?;
+        if let Some(incomplete) = image.incomplete() {
+            return Err(explain(Refused::Incomplete(incomplete)).into());
+        }
         Ok(Draft {
-            replayer: Replayer::new(image),
+            owners: Owners::of(&image),
+            editor: Editor::new(image),
             replayed,
             voters_end: Offset::ZERO,
             full_queue_end: Offset::ZERO,
@@ -40,20 +45,20 @@ impl Draft {
     }
 
     pub(super) fn image(&self) -> &Image {
-        self.replayer.image()
+        self.editor.image()
+    }
+
+    pub(super) fn version(&self) -> MetadataVersion {
+        self.replayed.metadata_version().expect("the activation has committed a metadata.version")
     }
 
     /// Queues the records, and returns their end. After an error, either nothing has changed, or the term is over.
-    pub(super) fn append(
-        &mut self,
-        term: &Term,
-        records: &[MetadataRecord<'_>],
-    ) -> Result<Offset, EngineError> {
-        let mut replayed = self.replayed.clone();
-        let values = encode(records, self.end(), &mut replayed)?;
-        controller_rules::check(self.image(), records, &values)?;
-
-        self.queue(term, &values, replayed)
+    pub(super) fn append(&mut self, term: &Term, mut records: Encoded) -> Result<Offset, EngineError> {
+        // Another append can change the version while the caller encodes.
+        if records.version() != self.version() {
+            records = Encoded::again(self.version(), records.values())?;
+        }
+        self.queue(term, &records, controller_rules::check)
     }
 
     /// As [`append`](Draft::append), for a metadata.version that the rules of a Kafka controller refuse.
@@ -64,44 +69,41 @@ impl Draft {
         cluster_id: &str,
     ) -> Result<Offset, EngineError> {
         let values = metadata_version_upgrade(&self.replayed, to, Some(cluster_id))?;
-
-        let mut replayed = self.replayed.clone();
-        for value in &values {
-            replayed.apply_record(self.end(), &MetadataRecord::decode(value)?.record)?;
-        }
-        self.queue(term, &values, replayed)
+        let records = Encoded::again(self.version(), values.iter().map(Vec::as_slice))?;
+        self.queue(term, &records, |_, _, _| Ok(()))
     }
 
-    /// `replayed` is the state after these records.
     fn queue(
         &mut self,
         term: &Term,
-        values: &[Vec<u8>],
-        replayed: ReplayedState,
+        records: &Encoded,
+        rules: impl Fn(&Image, &Owners, &MetadataRecord<'_>) -> Result<(), String>,
     ) -> Result<Offset, EngineError> {
+        let replayed = self.replayed_after(records)?;
         if self.commit_for_room(term) > term.log.high_watermark() {
             return Err(QuorumError::NoRoom { limit: term.log.options().uncommitted_records_max }.into());
         }
 
-        let mut batches = pack(term, values, version_of(&self.replayed))?;
+        let now_ms = term.log.now_ms();
+        let batches = records.pack(term, now_ms)?;
         let bytes = batches.iter().map(|batch| batch.bytes.len()).sum();
         let mut share = term.log.take_share(bytes).inspect_err(|_| self.full_queue_end = self.end())?;
 
-        let (before, mut end) = (self.image().clone(), self.end());
-        if let Err(error) = self.apply(term, &mut batches) {
-            self.replayer = Replayer::new(before);
-            return Err(error);
-        }
+        // This is the last step that can refuse.
+        let applied = self.editor.apply(records.values(), |image, record| {
+            rules(image, &self.owners, record).map(|()| self.owners.expect(image, record))
+        });
+        self.owners.settle(self.editor.image());
+        applied.map_err(explain)?;
         self.replayed = replayed;
+        self.editor.provenance_mut().timestamp_ms = now_ms;
 
         for batch in batches {
             let share = share.split(batch.bytes.len());
-            let leader = term.log.as_leader(term.epoch);
-            let queued = term.log.queue_as_leader(share, leader, batch, |order| order.check_ends_at(end));
-            end = queued.map_err(|error| term.end_after(error))?.appended.end();
+            let queued = term.log.queue_for_leadership(share, term.epoch, self.end(), batch);
+            self.advance_to(term, queued.map_err(|error| term.end_after(error))?);
         }
-        self.advance_to(term, end);
-        Ok(end)
+        Ok(self.end())
     }
 
     /// The lowest high watermark with which the leader is below its limit of records that are not committed.
@@ -110,100 +112,37 @@ impl Draft {
     }
 
     pub(super) fn advance_to(&mut self, term: &Term, end: Offset) {
-        self.replayer.advance(end.0, term.epoch.0);
+        let provenance = self.editor.provenance_mut();
+        (provenance.end_offset, provenance.epoch) = (end.0, term.epoch.0);
     }
 
     pub(super) fn end(&self) -> Offset {
-        Offset(self.replayer.next_offset())
+        Offset(self.image().provenance().end_offset)
     }
 
-    fn apply(&mut self, term: &Term, batches: &mut [LeaderBatch]) -> Result<(), EngineError> {
-        for batch in batches {
-            patch_offset_and_epoch(&mut batch.bytes, self.end().0, term.epoch.0);
-            self.replayer
-                .apply_batch(&Batch::parse(&batch.bytes)?)
-                .map_err(|error| QuorumError::Conflict(error.conflict))?;
+    fn replayed_after(&self, records: &Encoded) -> Result<ReplayedState, EngineError> {
+        let refused = |error| EngineError::new(ErrorKind::Refused, error);
+        let mut replayed = self.replayed.clone();
+
+        for (index, value) in records.values().enumerate() {
+            let Some(mark) = Mark::of_value(value) else { continue };
+
+            // With a transaction of the caller, the records of another task could be acknowledged, and then
+            // aborted with it.
+            if mark.is_of_transaction() {
+                return Err(QuorumError::TransactionMarker { index }.into());
+            }
+            replayed.apply_record(self.end(), &MetadataRecord::decode(value)?.record).map_err(refused)?;
         }
-        check_understood(self.image())
+        replayed.check(self.end()).map_err(refused)?;
+        Ok(replayed)
     }
 }
 
-fn check_understood(image: &Image) -> Result<(), EngineError> {
-    image
-        .incomplete()
-        .map_or(Ok(()), |reason| Err(QuorumError::NotUnderstood { reason: reason.to_string() }.into()))
-}
-
-fn version_of(replayed: &ReplayedState) -> MetadataVersion {
-    replayed.metadata_version().expect("the activation has committed a metadata.version")
-}
-
-/// Encodes each record for the metadata.version that is in force at its place.
-fn encode(
-    records: &[MetadataRecord<'_>],
-    at: Offset,
-    replayed: &mut ReplayedState,
-) -> Result<Vec<Vec<u8>>, EngineError> {
-    let refused = |error| EngineError::new(ErrorKind::Refused, error);
-    let mut values = Vec::with_capacity(records.len());
-
-    for (index, record) in records.iter().enumerate() {
-        // With a transaction of the caller, the records of another task could be acknowledged, and then aborted with it.
-        use MetadataRecord::{AbortTransaction, BeginTransaction, EndTransaction};
-        if matches!(record, BeginTransaction(_) | EndTransaction(_) | AbortTransaction(_)) {
-            return Err(QuorumError::TransactionMarker { index }.into());
-        }
-
-        values.push(value(index, record, version_of(replayed))?);
-        replayed.apply_record(at, record).map_err(refused)?;
+fn explain(refused: Refused) -> QuorumError {
+    match refused {
+        Refused::Conflict(conflict) => QuorumError::Conflict(conflict),
+        Refused::Incomplete(reason) => QuorumError::NotUnderstood { reason: reason.to_string() },
+        Refused::ByRules(index, reason) => QuorumError::NotReplayable { index, reason },
     }
-    replayed.check(at).map_err(refused)?;
-    Ok(values)
-}
-
-fn value(
-    index: usize,
-    record: &MetadataRecord<'_>,
-    version: MetadataVersion,
-) -> Result<Vec<u8>, EngineError> {
-    let record_version = record.version_at(version).ok_or(QuorumError::NotInVersion { index, version })?;
-
-    let mut value = Vec::new();
-    record.encode(record_version, &mut value)?;
-    Ok(value)
-}
-
-/// One batch if the records fit, or else a transaction.
-fn pack(term: &Term, values: &[Vec<u8>], version: MetadataVersion) -> Result<Vec<LeaderBatch>, EngineError> {
-    let (config, now_ms) = (term.log.options(), term.log.now_ms());
-    let build = |values: &[Vec<u8>]| LeaderBatch::build(config, term.epoch, now_ms, values);
-    if fitting(config, values) >= values.len() || !version.has_transactions() {
-        return Ok(vec![build(values)?]);
-    }
-
-    // A Kafka controller cannot start from a snapshot that ends directly before a Begin record. No snapshot ends inside a batch.
-    let marker = |record: MetadataRecord<'_>| value(0, &record, version);
-    let begin = [marker(NoOpRecord::default().into())?, marker(BeginTransactionRecord::default().into())?];
-    let mut batches = vec![build(&begin)?];
-
-    let mut rest = values;
-    while !rest.is_empty() {
-        let (first, later) = rest.split_at(fitting(config, rest));
-        batches.push(build(first)?);
-        rest = later;
-    }
-    batches.push(build(&[marker(EndTransactionRecord::default().into())?])?);
-    Ok(batches)
-}
-
-/// How many of the first records fit into a batch. At least one, so that a record that is too large gets the refusal of its batch.
-fn fitting(config: &LogConfig, values: &[Vec<u8>]) -> usize {
-    let bytes_max = config.segment_bytes_max.min(config.batch_bytes_max as u64);
-    let mut bytes = HEADER_BYTES;
-
-    let fits = |(delta, value): &(i32, &Vec<u8>)| {
-        bytes += data_record_bytes(*delta, value.len());
-        bytes as u64 <= bytes_max
-    };
-    (0..config.batch_records_max).zip(values).take_while(fits).count().max(1)
 }

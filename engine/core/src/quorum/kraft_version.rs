@@ -62,7 +62,7 @@ impl Leadership {
     fn earlier_upgrade(&self, draft: &Draft) -> Option<Commit> {
         // The log does not know a batch that is only queued. No other change of static voters is possible.
         let is_appended = self.member().kraft_version() >= DYNAMIC || draft.voters_end > Offset::ZERO;
-        is_appended.then(|| Commit { term: self.term().clone(), end: draft.end() })
+        is_appended.then(|| self.commit_of(draft.end()))
     }
 
     fn dynamic_entry(&self, voter: Voter) -> Result<Voter, EngineError> {

@@ -1,6 +1,7 @@
 //! A leadership from its begin to its end, and its appends. `fetches.rs` counts for it, and `voter_changes.rs` has its other appends.
 
 use super::draft::Draft;
+use super::encoded::Encoded;
 use super::error::QuorumError;
 use super::leader_state::{Checks, LeaderState, Phase};
 use super::member::{Candidacy, Member};
@@ -9,6 +10,7 @@ use super::term::Term;
 use crate::contents::log::Ends;
 use crate::contents::replicas::{Replica, Replicas};
 use crate::error::EngineError;
+use crate::sync::turn::with_a_turn;
 use crate::values::election::ReplicaKey;
 use crate::values::ids::{Epoch, Leader, NodeId, Offset};
 use crate::values::outcome::append::AppendError;
@@ -19,6 +21,7 @@ use std::cmp::Reverse;
 use std::fmt;
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 
 /// The right to append in one epoch. Get it from [`Member::wait_for_leadership`]. Clones share it.
 ///
@@ -41,8 +44,9 @@ pub struct Leadership {
 #[derive(Debug, Clone)]
 #[must_use = "the records can still be lost; wait for `committed` before you answer a client"]
 pub struct Commit {
-    pub(super) term: Term,
-    pub(super) end: Offset,
+    term: Term,
+    end: Offset,
+    awaited_end: Arc<AtomicI64>,
 }
 
 impl Member {
@@ -130,17 +134,21 @@ impl Leadership {
     /// The state of the cluster with all records of this leader, **also those that are not committed yet**. Decide on the next records with
     /// it. Answer clients with [`read`](Leadership::read).
     ///
+    /// The result never changes. Drop it before you append: while it exists, appends copy what they change.
+    ///
     /// # Errors
     /// The leadership is not [active](Leadership::activate), or over.
     pub fn image(&self) -> Result<Image, EngineError> {
         self.with_draft(|draft| Ok(draft.image().clone()))
     }
 
-    /// Queues records after those of all earlier calls. They take effect together or not at all: as one batch, or as a metadata transaction
+    /// Queues records after those of all earlier calls. They take effect together or not at all: in one batch, or as a metadata transaction
     /// if they exceed the limits of a batch. Below metadata.version 3.6, an append that exceeds one batch is refused.
     /// Each gets the version that Kafka writes at the cluster's metadata.version.
     ///
-    /// Nothing is durable on return. You need not wait for one [`Commit`] before the next append; appends that wait together share a sync.
+    /// Nothing is durable on return. You need not wait for one [`Commit`] before the next append; appends that wait together share a sync,
+    /// and small ones a batch. So an append can end inside a batch, and a loader or a subscription can pass its
+    /// end without stopping there.
     ///
     /// # Errors
     /// A record does not fit the [`image`](Leadership::image), such as a second topic with one name; a Kafka controller could not
@@ -152,10 +160,10 @@ impl Leadership {
         records: impl IntoIterator<Item = R>,
     ) -> Result<Commit, EngineError> {
         // The caller's iterator may ask for the image, so it runs outside of the lock.
-        let records: Vec<MetadataRecord<'a>> = records.into_iter().map(Into::into).collect();
+        let records = Encoded::new(self.with_draft(|draft| Ok(draft.version()))?, records)?;
 
-        let end = self.with_draft(|draft| draft.append(self.term(), &records))?;
-        Ok(Commit { term: self.term().clone(), end })
+        let end = self.with_draft(|draft| draft.append(self.term(), records))?;
+        Ok(self.commit_of(end))
     }
 
     /// The requests for the voters that have not fetched since the last call. Only a loop of your own needs
@@ -248,6 +256,10 @@ impl Leadership {
         &self.inner.term
     }
 
+    pub(super) fn commit_of(&self, end: Offset) -> Commit {
+        Commit { term: self.term().clone(), end, awaited_end: Arc::clone(&self.inner.awaited_end) }
+    }
+
     /// No other call of this leadership appends meanwhile.
     pub(super) fn with_draft<T>(
         &self,
@@ -322,6 +334,9 @@ impl Commit {
     /// Waits until the records are committed, and returns the offset after the last one. From then on, each later leader has them. The loader
     /// shows them after its [`wait_for`](crate::loader::Loader::wait_for).
     ///
+    /// The first wait for new records lets your other tasks run, also if they are committed already. So a loop
+    /// of appends cannot starve its runtime.
+    ///
     /// # Errors
     /// The leadership has ended first, or the log is closed or fenced. **The outcome is unknown**: the next leader may commit the records or
     /// remove them.
@@ -329,7 +344,11 @@ impl Commit {
     /// # Cancel safety
     /// Dropping the future loses nothing; call it again.
     pub async fn committed(&self) -> Result<Offset, EngineError> {
-        self.term.committed(self.end).await.map(|()| self.end)
+        let is_newest = self.awaited_end.fetch_max(self.end.0, Ordering::Relaxed) < self.end.0;
+        let committed = pin!(self.term.committed(self.end));
+
+        let outcome = if is_newest { with_a_turn(committed).await } else { committed.await };
+        outcome.map(|()| self.end)
     }
 }
 

@@ -8,6 +8,7 @@
 //! next record, and they append none if another client has.
 
 use super::draft::Draft;
+use super::encoded::Encoded;
 use super::leadership::Leadership;
 use crate::error::EngineError;
 use crate::sync::turn::let_others_run;
@@ -53,7 +54,7 @@ impl Leadership {
             // That voter set is committed, so nobody else can be elected.
             Ok(end)
         } else {
-            draft.append(self.term(), &[NoOpRecord::default().into()])
+            draft.append(self.term(), Encoded::new(draft.version(), [NoOpRecord::default()])?)
         }
     }
 }

@@ -192,6 +192,6 @@ impl Leadership {
         let end = queued.map_err(|error| term.check().err().unwrap_or_else(|| error.into()))?.appended.end();
         draft.voters_end = end;
         draft.advance_to(term, end);
-        Ok(Commit { term: term.clone(), end })
+        Ok(self.commit_of(end))
     }
 }

@@ -158,6 +158,11 @@ impl Share {
         Share { budget: Arc::clone(&self.budget), bytes }
     }
 
+    /// Takes over the bytes of another share of this budget.
+    pub(crate) fn join(&mut self, mut other: Share) {
+        self.bytes += std::mem::take(&mut other.bytes);
+    }
+
     /// Number of bytes.
     pub(crate) fn bytes(&self) -> usize {
         self.bytes

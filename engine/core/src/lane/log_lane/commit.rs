@@ -21,6 +21,7 @@
 //! The call needs new space only if the file shares blocks, as after `cp --reflink` on xfs.
 
 use crate::lane::log_lane::roll::must_roll;
+use crate::lane::log_lane::shared_batches::share_batches;
 use crate::lane::patience::Expected;
 use crate::lane::shared::failure::{Failed, Failure};
 use crate::lane::shared::ops::{AppendOp, LogOp};
@@ -108,8 +109,19 @@ impl LogLane {
         }
     }
 
+    fn next_group(&mut self) -> Group {
+        let group = self.appends_for_group();
+        let count = share_batches(&mut self.pending, group.appends, &self.shared.config);
+        if count == group.appends {
+            return group;
+        }
+
+        let bytes = appends(&self.pending).take(count).map(|op| op.bytes.len()).sum();
+        Group { appends: count, bytes, ..group }
+    }
+
     /// The next appends that go into one segment, up to the limits of a group; at least one.
-    fn next_group(&self) -> Group {
+    fn appends_for_group(&self) -> Group {
         let config = &self.shared.config;
         self.shared.contents.with(|contents| {
             let active = contents.active();
@@ -271,7 +283,7 @@ impl LogLane {
                 unreachable!("a group has only appends")
             };
             Metrics::add(&metrics.batches_appended, op.batches.len() as u64);
-            metrics.append_latency.record(now.saturating_sub(op.called));
+            op.calls().for_each(|called| metrics.append_latency.record(now.saturating_sub(called)));
             drop(op.share);
             op.answer.send(Ok(op.appended), &mut self.borrowers_answer);
         }

@@ -28,9 +28,14 @@ struct Gathered {
 impl LogLane {
     /// The size of the next group, if each client appends again. To be called before the answers of a group.
     pub(crate) fn appends_to_expect(&mut self) -> Option<usize> {
-        let clients = self.pending.len() + self.shared.log_queue.with(|_, waiting| waiting.len());
-        let is_first_async =
-            matches!(self.pending.front(), Some(LogOp::Append(AppendOp { answer: AnswerTo::Ticket(_), .. })));
+        let calls = |op: &LogOp| if let LogOp::Append(op) = op { op.calls().count() } else { 1 };
+        // More than a group takes need not be counted.
+        let pending = self.pending.iter().take(self.shared.config.group_batches_max + 1).map(calls);
+        let clients = pending.sum::<usize>() + self.shared.log_queue.with(|_, waiting| waiting.len());
+        let is_first_async = matches!(
+            self.pending.front(),
+            Some(LogOp::Append(AppendOp { answer: AnswerTo::Ticket(_) | AnswerTo::Leadership { .. }, .. }))
+        );
 
         // A single thread is faster if it borrows the lane, and it can borrow only a lane that sleeps.
         if !is_first_async && clients == 1 {

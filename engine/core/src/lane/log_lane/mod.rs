@@ -18,6 +18,7 @@ mod other_process;
 mod replace;
 pub(crate) mod roll;
 pub(crate) mod run;
+mod shared_batches;
 pub(crate) mod small_files;
 pub(crate) mod start;
 pub(crate) mod truncate;

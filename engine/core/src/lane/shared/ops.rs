@@ -81,6 +81,20 @@ pub(crate) enum AnswerTo {
     /// The client that has borrowed the lane. It takes the outcome from
     /// [`borrowers_answer`](crate::lane::shared::state::LogLane::borrowers_answer), so no ticket is allocated.
     Borrower,
+    /// Nobody: the clients of a `Leadership` wait for the high watermark, and a failure ends it.
+    Leadership {
+        /// The time of each later call whose records have joined this batch.
+        joined_calls: Vec<Duration>,
+    },
+}
+
+impl AppendOp {
+    /// The time of each call whose records it has.
+    pub(crate) fn calls(&self) -> impl Iterator<Item = Duration> {
+        let joined =
+            if let AnswerTo::Leadership { joined_calls } = &self.answer { &joined_calls[..] } else { &[] };
+        std::iter::once(self.called).chain(joined.iter().copied())
+    }
 }
 
 impl AnswerTo {
@@ -88,6 +102,7 @@ impl AnswerTo {
         match self {
             AnswerTo::Ticket(sender) | AnswerTo::BlockedThread(sender) => sender.send(outcome),
             AnswerTo::Borrower => *borrowers_answer = Some(outcome),
+            AnswerTo::Leadership { .. } => {}
         }
     }
 }

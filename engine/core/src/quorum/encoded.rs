@@ -1,0 +1,123 @@
+//! The records of one append in one buffer, and their batches. This needs no lock, and nothing of the image.
+
+use super::error::QuorumError;
+use super::term::Term;
+use crate::error::EngineError;
+use crate::log::leader_batch::LeaderBatch;
+use crate::values::config::LogConfig;
+use kraftlog_codecs::batch::{HEADER_BYTES, data_record_bytes};
+use kraftlog_codecs::features::{METADATA_VERSION, MetadataVersion};
+use kraftlog_codecs::metadata::{BeginTransactionRecord, EndTransactionRecord, MetadataRecord, NoOpRecord};
+use std::ops::Range;
+
+/// Enough for most single records.
+const FIRST_BYTES: usize = 256;
+
+pub(super) struct Encoded {
+    /// The metadata.version before the first record.
+    version: MetadataVersion,
+    bytes: Vec<u8>,
+    /// The end of each record.
+    ends: Vec<usize>,
+}
+
+impl Encoded {
+    /// Encodes each record for the metadata.version that is in force at its place.
+    pub(super) fn new<'a>(
+        mut version: MetadataVersion,
+        records: impl IntoIterator<Item = impl Into<MetadataRecord<'a>>>,
+    ) -> Result<Encoded, EngineError> {
+        let mut encoded = Encoded { version, bytes: Vec::with_capacity(FIRST_BYTES), ends: Vec::new() };
+        for record in records {
+            encoded.push(&record.into(), &mut version)?;
+        }
+        Ok(encoded)
+    }
+
+    /// As [`new`](Encoded::new), for records that are encoded already.
+    pub(super) fn again<'a>(
+        version: MetadataVersion,
+        values: impl Iterator<Item = &'a [u8]>,
+    ) -> Result<Encoded, EngineError> {
+        let records = values.map(|value| MetadataRecord::decode(value).map(|framed| framed.record));
+        Encoded::new(version, records.collect::<Result<Vec<_>, _>>()?)
+    }
+
+    pub(super) fn version(&self) -> MetadataVersion {
+        self.version
+    }
+
+    pub(super) fn values(&self) -> impl ExactSizeIterator<Item = &[u8]> + Clone {
+        self.values_in(0..self.ends.len())
+    }
+
+    /// One batch if the records fit, or else a transaction.
+    pub(super) fn pack(&self, term: &Term, now_ms: i64) -> Result<Vec<LeaderBatch>, EngineError> {
+        let (config, count) = (term.log.options(), self.ends.len());
+        let build = |records: &Encoded, range| {
+            LeaderBatch::build(config, term.epoch, now_ms, records.values_in(range))
+        };
+        if self.end_of_batch(config, 0) >= count || !self.version.has_transactions() {
+            return Ok(vec![build(self, 0..count)?]);
+        }
+
+        // A Kafka controller cannot start from a snapshot that ends directly before a Begin record. No snapshot
+        // ends inside a batch.
+        let markers: [MetadataRecord<'_>; 3] = [
+            NoOpRecord::default().into(),
+            BeginTransactionRecord::default().into(),
+            EndTransactionRecord::default().into(),
+        ];
+        let markers = Encoded::new(self.version, markers)?;
+        let mut batches = vec![build(&markers, 0..2)?];
+
+        let mut first = 0;
+        while first < count {
+            let end = self.end_of_batch(config, first);
+            batches.push(build(self, first..end)?);
+            first = end;
+        }
+        batches.push(build(&markers, 2..3)?);
+        Ok(batches)
+    }
+
+    fn push(
+        &mut self,
+        record: &MetadataRecord<'_>,
+        version: &mut MetadataVersion,
+    ) -> Result<(), EngineError> {
+        let Some(record_version) = record.version_at(*version) else {
+            return Err(QuorumError::NotInVersion { index: self.ends.len(), version: *version }.into());
+        };
+        record.encode(record_version, &mut self.bytes)?;
+        self.ends.push(self.bytes.len());
+
+        if let MetadataRecord::FeatureLevel(feature) = record
+            && feature.name == METADATA_VERSION
+        {
+            *version = MetadataVersion(feature.feature_level);
+        }
+        Ok(())
+    }
+
+    fn values_in(&self, indexes: Range<usize>) -> impl ExactSizeIterator<Item = &[u8]> + Clone {
+        indexes.map(|index| {
+            let start = index.checked_sub(1).map_or(0, |before| self.ends[before]);
+            &self.bytes[start..self.ends[index]]
+        })
+    }
+
+    /// The index after the records from `first` on that fit into a batch. At least one does, so that a record
+    /// that is too large gets the refusal of its batch.
+    fn end_of_batch(&self, config: &LogConfig, first: usize) -> usize {
+        let bytes_max = config.segment_bytes_max.min(config.batch_bytes_max as u64);
+        let mut bytes = HEADER_BYTES;
+
+        let fits = |(delta, value): &(i32, &[u8])| {
+            bytes += data_record_bytes(*delta, value.len());
+            bytes as u64 <= bytes_max
+        };
+        let values = self.values_in(first..self.ends.len());
+        first + (0..config.batch_records_max).zip(values).take_while(fits).count().max(1)
+    }
+}
