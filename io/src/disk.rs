@@ -208,7 +208,7 @@ pub trait File: Send + Sync {
         written: Option<Box<dyn FnOnce() + Send + 'a>>,
     ) -> BoxFuture<'a, std::result::Result<(), AppendSyncError>>;
 
-    /// True if an [append](File::append_and_sync) of this many bytes would now be much faster without `written`, and needs no new
+    /// True if an [append](File::append_and_sync) of this many bytes would now be faster without `written`, and needs no new
     /// space. A caller that has the bytes in memory can then give them to its readers from there.
     ///
     /// The default says false. A file that wraps another one should pass the call on.

@@ -12,7 +12,7 @@ use rustix::process::{Resource, getrlimit};
 use std::ops::Range;
 use std::path::Path;
 
-/// Above this size, a second hand-over is only a small part of the time.
+/// Above this size, a second call is only a small part of the time.
 const ONE_STEP_BYTES_MAX: usize = 512 * 1024;
 
 pub(super) struct SystemFile {
@@ -72,7 +72,7 @@ impl File for SystemFile {
         Box::pin(async move {
             let (file, bytes) = (&self.handle, write::total(bufs));
             if written.is_none()
-                && (self.prepared.has_zeros_for(position, bytes) || self.prefers_one_step(position, bytes))
+                && self.prefers_one_step(position, bytes)
                 && write::overwrite_and_sync(file, position, bufs).await.map_err(AppendSyncError::Sync)?
             {
                 return Ok(());
@@ -84,10 +84,10 @@ impl File for SystemFile {
     }
 
     fn prefers_one_step(&self, position: u64, bytes: usize) -> bool {
-        self.handle.route.ring(Kind::Sync).is_some()
-            && bytes <= ONE_STEP_BYTES_MAX
+        let has_ring = || self.handle.route.ring(Kind::Sync).is_some();
+        bytes <= ONE_STEP_BYTES_MAX
             && (self.prepared.has_zeros_for(position, bytes)
-                || self.prepared.may_use_reserve_for(position, bytes))
+                || (has_ring() && self.prepared.may_use_reserve_for(position, bytes)))
     }
 
     fn write_out<'a>(&'a self, range: Range<u64>) -> BoxFuture<'a, Result<()>> {

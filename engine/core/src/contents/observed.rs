@@ -159,11 +159,15 @@ impl<T: View> Observed<T> {
         from: Offset,
         mut ready: impl FnMut(T::Seen) -> Option<R>,
     ) -> Option<R> {
-        let waiter = Waiter { observed: self, id: self.next_waiter.fetch_add(1, Ordering::Relaxed) };
+        let mut waiter = None;
         poll_fn(|context| {
             if let Some(answer) = ready(self.view()) {
                 return Poll::Ready(Some(answer));
             }
+            let waiter = waiter.get_or_insert_with(|| Waiter {
+                observed: self,
+                id: self.next_waiter.fetch_add(1, Ordering::Relaxed),
+            });
             {
                 let mut waiting = self.waiting.lock();
                 match waiting.binary_search_by_key(&waiter.id, |entry| entry.id) {

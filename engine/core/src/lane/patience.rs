@@ -105,12 +105,6 @@ impl Patience {
         self.sleep_account += i32::from(self.sleep_account < 0);
     }
 
-    /// There were more clients than one group takes. Near that limit, any arrivals fill a group, and waits only seem to pay.
-    pub(crate) fn overflowed(&mut self) {
-        self.account = self.account.min(-LOSS_MIN);
-        self.sleep_account = self.sleep_account.min(-LOSS_MIN);
-    }
-
     /// True if a wait may begin for clients that got their answers this long ago.
     pub(crate) fn may_yield(&self, since_answers: Duration) -> bool {
         self.account >= 0 && since_answers < self.gap_max()
@@ -267,7 +261,5 @@ mod tests {
 
         (0..UNITS_PER_SYNC).for_each(|_| patience.synced(micros(120)));
         assert!(patience.sleep_max(8, Duration::ZERO).is_some());
-        patience.overflowed();
-        assert_eq!(patience.sleep_max(8, Duration::ZERO), None);
     }
 }

@@ -100,7 +100,7 @@ pub struct LogConfig {
     pub group_batches_max: usize,
     /// How space for the active segment is allocated.
     pub preallocation: Preallocation,
-    /// Memory for recent batches, from which reads are answered, in bytes. With io_uring, a watched group above this size is slower.
+    /// Memory for recent batches, from which reads are answered, in bytes. A watched group above this size is slower.
     pub tail_cache_bytes_max: usize,
     /// Most bytes that wait for the disk. Above it, `append_*` fail with `QueueFull`, and
     /// [`reserve`](crate::MetadataLog::reserve) waits.

@@ -1,14 +1,36 @@
 //! Group commit: take a group, write it, sync it once, answer.
 //!
-//! A group is everything that waits, up to [`LogConfig::group_bytes_max`](crate::LogConfig) and `group_batches_max`. Its
-//! batches are written together. The end of the log moves when the bytes can be read, the durable end
-//! after the sync. While there is no [`Watch`](crate::Watch), nobody replicates what is not durable: the back end may then
-//! write and sync a small group in one step, and both ends move together. One group is in flight at a time, because a write during a
-//! sync makes the slowest appends many times slower. `gather.rs` may
-//! delay the next one for a moment.
+//! A group is everything that waits, up to [`LogConfig::group_bytes_max`](crate::LogConfig) and
+//! `group_batches_max`. The end of the log moves when its bytes can be read, the durable end after the sync.
+//! One group is in flight at a time, because a write during a sync makes the slowest appends many times slower.
 //!
-//! With a ring, a second step costs a second hand-over. So a watched group that fits into the tail cache is published from there, during
-//! its one step. Until it is durable, no read takes it from the file.
+//! # The ways of one append
+//!
+//! An append takes one way of each choice. The last column is a load that is slower without that way.
+//!
+//! | choice | way | when | pays with |
+//! | --- | --- | --- | --- |
+//! | who commits | the lane's thread | by default | |
+//! | | the caller | it blocks, and the lane sleeps | one thread |
+//! | | a task, and its helper or ring | with a `LocalExecutor` | 64 tasks, in CPU time |
+//! | wait before (`gather.rs`) | none | waits have not paid | |
+//! | | yield until the clients are back | they came back lately | 1 or 8 tasks |
+//! | | the same, for three quarters | more than eight threads block | 64 threads |
+//! | | sleep until they are back | yields take too long | 8 tasks on busy processors |
+//! | memory | the caller's buffer | above 1 KiB | |
+//! | | a block (`small_batches.rs`) | up to 1 KiB | 1,100 tasks |
+//! | | a batch (`shared_batches.rs`) | small appends of a `Leadership` | 64 tasks of a `Member` |
+//! | readers get it | after the sync | there is no [`Watch`](crate::Watch) | 8 tasks |
+//! | | during the write | one call, and it fits the tail cache | one task, three voters |
+//! | | between write and `fdatasync` | otherwise | |
+//!
+//! A small group in prepared space needs only one call, a write with `RWF_DSYNC`. Followers need not wait for
+//! it: until it is durable, they read the group from the tail cache, and never from the file.
+//!
+//! A helper without a ring also stays awake between two groups (`io/src/task/linger.rs`), which pays with 1 or
+//! 8 tasks. `io/src/system/route.rs` says which calls use a ring.
+//!
+//! # Failures
 //!
 //! - A write that fails before the sync is truncated. Its group and all appends queued after it fail, and the log
 //!   continues when a caller has received the failure (`lane/shared/failure.rs`).
@@ -37,10 +59,6 @@ use kraftlog_io::{AppendSyncError, IoError, IoErrorKind};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
-
-/// A larger group can be read before its sync. So the disk already writes while the contents of the log change and the memory of
-/// older batches is freed.
-const LARGE_GROUP_BYTES: usize = 256 * 1024;
 
 /// Appends that are written and synced together: the first ones of the pending operations. At least one.
 #[derive(Debug, Clone, Copy)]
@@ -206,7 +224,7 @@ impl LogLane {
 
     fn when_to_publish(&self, group: Group) -> Publish {
         let fits_cache = group.bytes <= self.shared.config.tail_cache_bytes_max;
-        if !self.shared.contents.is_watched() && group.bytes <= LARGE_GROUP_BYTES {
+        if !self.shared.contents.is_watched() {
             Publish::AfterSync
         } else if fits_cache && self.active.file.prefers_one_step(group.position, group.bytes) {
             Publish::DuringWrite
@@ -240,9 +258,10 @@ impl LogLane {
 
         let file = &self.active.file;
         if when == Publish::DuringWrite {
-            // The yield comes first, so that the disk already works while the contents change.
+            // A plain call blocks, so it comes second. A task yields first, so that its ring already works while
+            // the contents change.
             let published = yield_task().map(|()| publish());
-            let (durable, ()) = join(file.append_and_sync(group.position, bufs, None), published).await;
+            let ((), durable) = join(published, file.append_and_sync(group.position, bufs, None)).await;
             // Readers may have the group, so no failure can take it back.
             if let Err(AppendSyncError::Write(cause) | AppendSyncError::Sync(cause)) = durable {
                 return Err(AppendSyncError::Sync(cause));

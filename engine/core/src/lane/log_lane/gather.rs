@@ -11,8 +11,6 @@ use crate::lane::shared::state::LogLane;
 use kraftlog_io::task::yield_task;
 use std::time::Duration;
 
-/// The time of a larger group depends on its bytes, not on its sync. It is better to write it while the clients build the next one.
-const ENOUGH_BYTES: usize = 512 * 1024;
 /// It is worth waiting for all of this many clients that block.
 const FEW_THREADS: usize = 8;
 
@@ -43,7 +41,6 @@ impl LogLane {
         }
 
         if clients > self.shared.config.group_batches_max {
-            self.patience.overflowed();
             return None;
         }
 
@@ -63,7 +60,7 @@ impl LogLane {
         }
 
         let mut gathered = Gathered::default();
-        let bytes_max = self.shared.config.group_bytes_max.min(ENOUGH_BYTES);
+        let bytes_max = self.shared.config.group_bytes_max;
         self.take_gathered(&mut gathered);
         if gathered.has_other || gathered.bytes >= bytes_max || gathered.appends >= expected.appends {
             return;
