@@ -10,7 +10,7 @@
 //! - [`cluster`]: the snapshot and the log of a cluster with mixed topics;
 //! - [`one_thread`]: a log whose lanes run on one thread, to count instructions and allocations;
 //! - [`place`]: the directory of the files; [`clock`]: the only module that reads the time;
-//! - [`process`]: the bytes that this process reads, and its memory;
+//! - [`process`]: the bytes that this process reads, and its memory; [`machine`]: where it runs;
 //! - [`page`]: the table and the picture of `docs/performance.md`.
 //!
 //! `benches/README.md` explains the results.
@@ -26,6 +26,7 @@ pub mod cluster;
 pub mod direct;
 pub mod guard;
 pub mod input;
+pub mod machine;
 pub mod one_thread;
 pub mod page;
 pub mod pairs;

@@ -53,6 +53,7 @@ impl<'a> Table<'a> {
             guard.limit_repeats(Selection::REPEAT_TIME);
         }
 
+        println!("{}", kraftlog_benches::machine::describe(base));
         println!("files in {}; a ratio of 2.00 means that kraftlog is twice as fast", base.display());
         println!(
             "{}",

@@ -11,7 +11,6 @@ pub use selection::Selection;
 
 use crate::pairs::Pairs;
 use crate::place::{self, must};
-use kraftlog_io::FileSystem;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
@@ -109,10 +108,11 @@ fn render(runs: &Value) -> [(&'static str, String); 3] {
     let ([begin, end], page) = (MARKERS, read("performance.md"));
     let (before, rest) = page.split_once(begin).expect("performance.md has the first marker");
     let (_, after) = rest.split_once(end).expect("performance.md has the second marker");
+    let shown = Value::from_iter(list(runs).iter().filter(|run| shown_rows(run).next().is_some()).cloned());
     [
         ("performance.json", format!("{runs:#}\n")),
-        ("performance.md", format!("{before}{begin}{}{end}{after}", table::markdown(runs))),
-        ("performance.svg", picture::svg(runs)),
+        ("performance.md", format!("{before}{begin}{}{end}{after}", table::markdown(&shown))),
+        ("performance.svg", picture::svg(&shown)),
     ]
 }
 
@@ -136,20 +136,8 @@ fn path(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs").join(name)
 }
 
-/// What the numbers depend on.
 fn machine() -> String {
-    let read = |path: &str| std::fs::read_to_string(path).unwrap_or_default();
-    let kernel = read("/proc/sys/kernel/osrelease");
-    let kernel = kernel.split(['-', '\n']).next().unwrap_or_default();
-    let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    let processors = read("/proc/cpuinfo");
-    let [name, family, model] = ["model name", "cpu family", "model"].map(|name| {
-        let mut fields = processors.lines().filter_map(|line| line.split_once(':'));
-        fields.find(|(key, _)| key.trim() == name).map_or("unknown", |(_, value)| value.trim())
-    });
-    let dir = place::fresh(place::beside_program());
-    let file_system = must(FileSystem::at(dir.path()), dir.path()).name;
-    format!("{cores} cores of {name} (family {family}, model {model}), Linux {kernel}, {file_system}")
+    crate::machine::describe(place::fresh(place::beside_program()).path())
 }
 
 fn list(value: &Value) -> &[Value] {

@@ -115,6 +115,7 @@ impl Table {
             guard.limit_repeats(Selection::REPEAT_TIME);
         }
 
+        println!("{}", kraftlog_benches::machine::describe(base));
         println!("files in {}; one bare 4 KiB sync takes {}", base.display(), clock::shown(guard.last()));
         Table { guard, rows: Vec::new(), is_quick, page, other: Other::PlainCalls }
     }
