@@ -15,6 +15,8 @@ const BROKERS: i32 = 90;
 /// Kafka's limit for one batch of the log.
 const BATCH_RECORDS: usize = 10_000;
 const TOPIC: i8 = 2;
+/// The partitions of a topic in [`plain`].
+const PLAIN_PARTITIONS: usize = 20;
 
 /// The numbers of `java.util.Random`, which its documentation fixes. So the cluster does not change with the version of a crate.
 struct Random(u64);
@@ -35,6 +37,37 @@ pub fn mixed(partitions: i32) -> impl Iterator<Item = Records> {
         }
         (!std::mem::replace(&mut has_settings, true)).then(|| cluster.settings())
     }))
+}
+
+/// As [`mixed`], but each topic has 20 partitions with three replicas, and no configs or ACLs.
+pub fn plain(partitions: i32) -> impl Iterator<Item = Records> {
+    let mut cluster = Cluster { random: Random::new(1), directories: Vec::new(), names: Vec::new() };
+
+    once(cluster.brokers()).chain((0..partitions).step_by(PLAIN_PARTITIONS).map(move |first| {
+        let (topic_id, name) = (cluster.random.uuid(), format!("topic-{first}"));
+        let mut records = Records::default();
+        records.add(0, TopicRecord { name: &name, topic_id, ..Default::default() }.into());
+
+        for id in (0..partitions - first).take(PLAIN_PARTITIONS) {
+            cluster.partition(topic_id, id, 3, &mut records);
+        }
+        records
+    }))
+}
+
+/// Allows the principal to read the topic.
+pub(crate) fn acl<'a>(id: Uuid, topic: &'a str, principal: &'a str) -> AccessControlEntryRecord<'a> {
+    AccessControlEntryRecord {
+        id,
+        resource_type: TOPIC,
+        resource_name: topic,
+        pattern_type: 3,
+        principal,
+        host: "*",
+        operation: 3,
+        permission_type: 3,
+        ..Default::default()
+    }
 }
 
 /// The batches of a log that continues the image with this many partition changes.
@@ -200,18 +233,7 @@ impl Cluster {
         }
         for resource_name in &self.names {
             let (id, principal) = (self.random.uuid(), format!("User:app-{}", self.random.below(2000)));
-            let record = AccessControlEntryRecord {
-                id,
-                resource_type: TOPIC,
-                resource_name,
-                pattern_type: 3,
-                principal: &principal,
-                host: "*",
-                operation: 3,
-                permission_type: 3,
-                ..Default::default()
-            };
-            records.add(0, record.into());
+            records.add(0, acl(id, resource_name, &principal).into());
         }
         records
     }

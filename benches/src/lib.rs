@@ -3,6 +3,7 @@
 //!
 //! - [`bare`]: the system calls; [`direct`]: appends that do not use the page cache;
 //! - [`subject`]: the log and the snapshots, used through the public API;
+//! - [`quorum`]: `Member`s in one process, with their clients;
 //! - [`pairs`], [`guard`]: how two sides are compared on a machine that runs other work;
 //! - [`clients`]: many clients at the same time; [`sustained`]: appends without rests; [`runtime`]: where their tasks run;
 //! - [`swap`], [`bootstrap`]: a new `meta.properties`, and the first transaction of a cluster;
@@ -32,6 +33,7 @@ pub mod page;
 pub mod pairs;
 pub mod place;
 pub mod process;
+pub mod quorum;
 pub mod runtime;
 pub mod subject;
 pub mod sustained;

@@ -28,8 +28,14 @@ impl Runtime {
         )
     }
 
+    /// Plain tokio, on which tasks can sleep.
+    pub fn tokio_with_timers() -> Runtime {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
+        Runtime::Tokio(LocalSet::new(), runtime.expect("a runtime"))
+    }
+
     /// `None` if a log would not use its ring.
-    fn tokio_uring() -> Option<Runtime> {
+    pub(crate) fn tokio_uring() -> Option<Runtime> {
         #[cfg(all(target_os = "linux", target_env = "gnu"))]
         {
             use kraftlog_io::ThreadRt;

@@ -1,0 +1,242 @@
+//! A quorum of `Member`s with default options, started and used as `docs/embedding.md` recommends.
+//!
+//! All nodes and clients are tasks of the calling thread. A request is a call of `Member::answer`, without a
+//! network. Everything here panics on an error.
+
+mod load;
+mod observer;
+mod row;
+mod turn;
+
+pub use load::{Load, Mix};
+pub use row::Row;
+pub use turn::{Length, Turn};
+
+use crate::place::must;
+use crate::runtime::Runtime;
+use kraftlog::prelude::*;
+use kraftlog::quorum::{MemberBuilder, Peer};
+use kraftlog_io::LocalExecutor;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::future::pending;
+use std::path::Path;
+use std::rc::Rc;
+use std::time::Duration;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+/// Only a part of the addresses. No socket is opened.
+const PORT: u16 = 9093;
+
+/// Where the log lanes run.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub enum Way {
+    /// On threads, beside plain tokio.
+    Default,
+    /// As tasks of `LocalExecutor::tokio_uring`. Their helpers write, unless `KRAFTLOG_IO` is `uring`.
+    TokioUring,
+}
+
+/// Running voters with a leader and a filled cluster.
+pub struct Quorum {
+    runtime: Runtime,
+    row: Row,
+    voters: Rc<Voters>,
+    leadership: Leadership,
+    load: Rc<Load>,
+    tasks: JoinSet<()>,
+}
+
+#[derive(Default)]
+struct Voters {
+    by_address: BTreeMap<String, Member>,
+    seen_snapshots: RefCell<BTreeSet<(NodeId, Offset)>>,
+}
+
+impl Way {
+    /// The ways of this machine. It prints what it leaves out.
+    pub fn available() -> Vec<Way> {
+        if Runtime::tokio_uring().is_none() {
+            println!("tokio-uring: skipped, it is not available");
+            return vec![Way::Default];
+        }
+        vec![Way::Default, Way::TokioUring]
+    }
+
+    /// The name in reports.
+    pub fn name(self) -> &'static str {
+        match self {
+            Way::Default => "default",
+            Way::TokioUring => "tokio-uring",
+        }
+    }
+}
+
+impl Quorum {
+    /// Starts the nodes of `row` in the empty directory `dir`, and fills the cluster.
+    pub fn start(dir: &Path, row: Row, way: Way) -> Quorum {
+        let runtime = match way {
+            Way::Default => Runtime::tokio_with_timers(),
+            Way::TokioUring => Runtime::tokio_uring().expect("the way is available"),
+        };
+        let executor = (way == Way::TokioUring).then(|| runtime.executor());
+        let voters = Rc::new(runtime.block_on(Voters::start(dir, row.voters, executor)));
+
+        let mut tasks = JoinSet::new();
+        let (leadership, load) = runtime.block_on(async {
+            for member in voters.iter() {
+                tasks.spawn_local(Rc::clone(&voters).run(member.clone()));
+            }
+            tasks.spawn_local(Rc::clone(&voters).watch_snapshots());
+            let (leader, leadership) =
+                timeout(Duration::from_secs(60), voters.leader()).await.expect("a leader is elected");
+
+            let load = Load::fill(&leadership, row.mix, row.partitions).await;
+            voters.settle().await;
+            // So each measurement begins equally far from the next snapshot.
+            for member in voters.iter() {
+                must(member.loader().write_snapshot().await, dir);
+            }
+
+            for number in 0..row.observers {
+                let follower = voters.iter().find(|member| member.id() != leader.id());
+                let request = must(follower.expect("a second voter").follower().request(), dir);
+                tasks.spawn_local(observer::fetch(leader.clone(), request, number));
+            }
+            (leadership, Rc::new(load))
+        });
+        Quorum { runtime, row, voters, leadership, load, tasks }
+    }
+
+    /// Runs the clients of the row. The turn ends when each voter has loaded all records, and has written the
+    /// snapshots that are due.
+    pub fn turn(&self, length: Length) -> Turn {
+        let (row, leadership, load) = (self.row, self.leadership(), self.load());
+        let append = async move || {
+            if row.looks {
+                load.look(&leadership.image().expect("the leader stays"));
+            }
+            let commit = leadership.append(load.records(row.records)).expect("the leader takes the records");
+            commit.committed().await.expect("the leader stays");
+        };
+
+        let snapshots_before = self.snapshots();
+        let turn = Turn::measure(&self.runtime, row, length, append, self.voters.settle());
+        Turn { snapshots: self.snapshots() - snapshots_before, ..turn }
+    }
+
+    /// Runs the nodes until `future` ends. They do not run between such calls and turns.
+    pub fn block_on<T>(&self, future: impl Future<Output = T>) -> T {
+        self.runtime.block_on(future)
+    }
+
+    /// The voters.
+    pub fn members(&self) -> impl Iterator<Item = &Member> {
+        self.voters.iter()
+    }
+
+    /// The first leadership.
+    pub fn leadership(&self) -> Leadership {
+        self.leadership.clone()
+    }
+
+    /// The source of the next records.
+    pub fn load(&self) -> Rc<Load> {
+        Rc::clone(&self.load)
+    }
+
+    /// The number of snapshots that all voters together have had so far.
+    pub fn snapshots(&self) -> usize {
+        self.voters.count_snapshots()
+    }
+
+    /// Closes the nodes. It panics if a voter or an observer has failed, because the results are then wrong.
+    pub fn close(mut self) {
+        self.runtime.block_on(async {
+            assert!(self.tasks.try_join_next().is_none(), "a voter or an observer has failed");
+            self.tasks.shutdown().await;
+
+            for member in self.voters.iter() {
+                member.close().await.expect("the node closes");
+            }
+        });
+    }
+}
+
+/// Formats a directory in `dir` for one of the voters with the ids from 1 to `voters`.
+pub async fn format_voter(dir: &Path, id: NodeId, voters: usize) -> MemberBuilder {
+    let mut config = NodeConfig::builder(id, dir.join(host(id)));
+    for voter in ids(voters) {
+        config = config.voter(voter, host(voter), PORT);
+    }
+    let config = must(config.build(), dir);
+
+    must(format(&FormatRequest::new(config.clone(), "Jk01gj4RQRegVl2GLqYuTg")).await, dir);
+    Member::builder(config)
+}
+
+fn ids(voters: usize) -> impl Iterator<Item = NodeId> {
+    (1..).map(NodeId).take(voters)
+}
+
+fn host(id: NodeId) -> String {
+    format!("voter-{id}")
+}
+
+impl Voters {
+    async fn start(dir: &Path, count: usize, executor: Option<LocalExecutor>) -> Voters {
+        let mut voters = Voters::default();
+        for id in ids(count) {
+            let mut builder = format_voter(dir, id, count).await;
+            if let Some(executor) = &executor {
+                builder = builder.executor(executor.clone());
+            }
+            voters.by_address.insert(format!("{}:{PORT}", host(id)), must(builder.start().await, dir));
+        }
+        voters
+    }
+
+    fn iter(&self) -> impl Iterator<Item = &Member> {
+        self.by_address.values()
+    }
+
+    async fn run(self: Rc<Self>, member: Member) {
+        let send = |to: Peer, request| self.by_address[&to.address].answer(request, sleep);
+        member.run(send, sleep, pending::<()>()).await.expect("the node runs");
+    }
+
+    async fn leader(&self) -> (&Member, Leadership) {
+        loop {
+            if let Some(found) = self.iter().find_map(|member| Some((member, member.leadership()?))) {
+                return found;
+            }
+            sleep(Duration::from_millis(5)).await;
+        }
+    }
+
+    async fn settle(&self) {
+        let end = self.iter().map(|member| member.ends().high_watermark).max().expect("a voter");
+        for loader in self.iter().map(Member::loader) {
+            loader.wait_for(end).await.expect("the loader runs");
+            loader.finish_snapshots().await;
+        }
+    }
+
+    /// No metric counts the snapshots, and a log removes its old ones.
+    async fn watch_snapshots(self: Rc<Self>) {
+        loop {
+            self.count_snapshots();
+            sleep(Duration::from_millis(100)).await;
+        }
+    }
+
+    fn count_snapshots(&self) -> usize {
+        let mut seen = self.seen_snapshots.borrow_mut();
+        for member in self.iter() {
+            let snapshots = member.unchecked_log().snapshots();
+            seen.extend(snapshots.iter().map(|(id, _)| (member.id(), id.end_offset)));
+        }
+        seen.len()
+    }
+}

@@ -1,0 +1,72 @@
+//! What is measured, written as `VOTERSxOBSERVERSxPARTITIONSxTASKSxRECORDS[,mixed][,look]`.
+
+use super::Mix;
+use std::fmt;
+
+const DEFAULTS: [&str; 10] = [
+    "1x0x10000x1x1",
+    "1x0x1000000x64x1",
+    "1x0x1000000x64x1,look",
+    "1x0x1000000x8x1000",
+    "3x0x10000x1x1",
+    "3x0x100000x64x1",
+    "3x500x10000x8x1",
+    "1x0x1000000x64x1,mixed",
+    "1x0x1000000x8x1000,mixed",
+    "3x0x100000x64x1,mixed",
+];
+
+/// A quorum, its cluster, and its clients.
+#[derive(Debug, Clone, Copy)]
+pub struct Row {
+    /// Nodes with a log and a loader.
+    pub voters: usize,
+    /// Nodes that only fetch. They need at least two voters, because they copy the request of a follower.
+    pub observers: usize,
+    /// The size of the cluster.
+    pub partitions: usize,
+    /// Clients. Each one waits for its commit, and then appends again.
+    pub tasks: usize,
+    /// The records in one append.
+    pub records: usize,
+    /// The types of the records.
+    pub mix: Mix,
+    /// Whether a client reads a partition in `Leadership::image` before each append, as a controller would.
+    pub looks: bool,
+}
+
+impl Row {
+    /// `None` if the text is not a row that can run.
+    pub fn parse(text: &str) -> Option<Row> {
+        let mut words = text.split(',');
+        let numbers: Option<Vec<usize>> = words.next()?.split('x').map(|word| word.parse().ok()).collect();
+        let [voters @ (1..), observers, partitions @ (1..), tasks @ (1..), records @ (1..)] = numbers?[..]
+        else {
+            return None;
+        };
+
+        let mut row = Row { voters, observers, partitions, tasks, records, mix: Mix::Plain, looks: false };
+        for word in words {
+            match word {
+                "mixed" => row.mix = Mix::Mixed,
+                "look" => row.looks = true,
+                _ => return None,
+            }
+        }
+        (observers == 0 || voters > 1).then_some(row)
+    }
+
+    /// The rows of a complete run.
+    pub fn defaults() -> Vec<Row> {
+        DEFAULTS.map(|text| Row::parse(text).expect("a valid row")).to_vec()
+    }
+}
+
+impl fmt::Display for Row {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Row { voters, observers, partitions, tasks, records, .. } = self;
+        let mixed = if self.mix == Mix::Mixed { ",mixed" } else { "" };
+        let look = if self.looks { ",look" } else { "" };
+        write!(f, "{voters}x{observers}x{partitions}x{tasks}x{records}{mixed}{look}")
+    }
+}
