@@ -1,0 +1,133 @@
+//! Measures `Leadership::append` in a quorum of `Member`s, and compares some rows with raft-rs.
+//!
+//! `README.md` has the commands, and explains the rows.
+#![forbid(unsafe_code)]
+
+mod raft_node;
+mod raft_quorum;
+mod raft_writer;
+
+use kraftlog_benches::guard::{Guard, MOVED};
+use kraftlog_benches::page::{Figure, Selection};
+use kraftlog_benches::place::{self, in_new_dir};
+use kraftlog_benches::quorum::{Length, Quorum, Row, Way};
+use kraftlog_benches::{clock::Spent, machine, pairs};
+use raft_writer::Writes;
+use std::path::Path;
+use std::process::ExitCode;
+use std::time::Duration;
+
+const USAGE: &str =
+    "usage: members [--seconds N] [VOTERSxOBSERVERSxPARTITIONSxTASKSxRECORDS[,mixed][,look]]...
+   or: members [--seconds N] --page | --missing
+Observers need at least two voters.";
+
+/// `Cargo.toml` asks for exactly this version.
+const PEER: &str = "raft-rs 0.7.0";
+const PEER_ROWS: [&str; 3] = ["3x0x10000x1x1", "3x0x100000x64x1", "1x0x1000000x8x1000"];
+/// Each of the three sides starts one round.
+const ROUNDS: usize = 3;
+const TURN_TIME: Duration = Duration::from_millis(1500);
+
+struct Options {
+    length: Length,
+    rows: Vec<Row>,
+    page: Option<Selection>,
+}
+
+fn main() -> ExitCode {
+    let Some(Options { length, mut rows, page }) = parse(std::env::args().skip(1)) else {
+        eprintln!("{USAGE}");
+        return ExitCode::from(2);
+    };
+
+    let dir = place::fresh(place::beside_program());
+    let (base, ways) = (dir.path(), Way::available());
+    println!("files in {}; {}", base.display(), machine::describe(base));
+    if let Some(page) = &page {
+        rows.retain(|row| ways.iter().any(|way| page.contains(&name(*row, *way), PEER)));
+    }
+
+    let mut figures = Vec::new();
+    for row in rows {
+        println!("\n{row}");
+        if PEER_ROWS.contains(&row.to_string().as_str()) {
+            figures.extend(in_new_dir(base, |dir| compare(dir, row, &ways, length)));
+        } else {
+            for &way in &ways {
+                our_turn(base, row, way, length);
+            }
+        }
+    }
+
+    if let Some(page) = page {
+        page.publish(&figures);
+    }
+    ExitCode::SUCCESS
+}
+
+fn parse(mut words: impl Iterator<Item = String>) -> Option<Options> {
+    let mut options = Options { length: Length::Time(TURN_TIME), rows: Vec::new(), page: None };
+    while let Some(word) = words.next() {
+        match word.as_str() {
+            "--seconds" => {
+                let seconds = words.next()?.parse().ok()?;
+                options.length = Length::Time(Duration::try_from_secs_f64(seconds).ok()?);
+            }
+            "--page" | "--missing" => options.page = Some(Selection::new("members", word == "--missing")),
+            row => options.rows.push(Row::parse(row)?),
+        }
+    }
+
+    if options.rows.is_empty() {
+        return Some(Options { rows: Row::defaults(), ..options });
+    }
+    options.page.is_none().then_some(options)
+}
+
+/// Returns a figure for each way, or none if the speed of the disk has changed.
+fn compare(base: &Path, row: Row, ways: &[Way], length: Length) -> Vec<Figure> {
+    let ours = |way: &Way| our_turn(base, row, *way, length);
+    let theirs = || their_turn(base, row, length);
+    let (results, moved) = Guard::new(base).watch(|| pairs::rotate(ROUNDS, ways, ours, theirs));
+
+    let mut figures = Vec::new();
+    for (way, pairs) in ways.iter().zip(&results) {
+        let figure = Figure::of_pairs(&name(row, *way), PEER, row.records as f64, pairs);
+        println!("{}: {:.2} times as fast as {PEER}", figure.name, figure.ratio);
+        figures.push(figure);
+    }
+
+    if moved > MOVED {
+        println!("not valid: the disk changed {moved:.1}x");
+        figures.clear();
+    }
+    figures
+}
+
+fn our_turn(base: &Path, row: Row, way: Way, length: Length) -> Spent {
+    in_new_dir(base, |dir| {
+        let quorum = Quorum::start(dir, row, way);
+        let turn = quorum.turn(length);
+        quorum.close();
+
+        println!("  {:<14} {turn}", way.name());
+        turn.each()
+    })
+}
+
+/// raft-rs documents two ways to write. The faster one counts.
+fn their_turn(base: &Path, row: Row, length: Length) -> Spent {
+    let ways = [("raft-rs", Writes::InNode), ("raft-rs, async", Writes::OnThread)];
+    let [first, second] = ways.map(|(name, writes)| {
+        let turn = in_new_dir(base, |dir| raft_quorum::turn(dir, row, writes, length));
+        println!("  {name:<14} {turn}");
+        turn.each()
+    });
+    std::cmp::min_by_key(first, second, |spent| spent.wall)
+}
+
+/// The `name` in `docs/performance.json`.
+fn name(row: Row, way: Way) -> String {
+    format!("{row}, {}", way.name())
+}

@@ -1,0 +1,69 @@
+//! A quorum of raft-rs with a thread for each node. Its clients are the same tasks as ours, with the same
+//! records.
+
+use crate::raft_node::{Input, LEADER, Network, Node, State};
+use crate::raft_writer::{self, Writes};
+use kraftlog_benches::quorum::{Length, Load, Row, Turn};
+use kraftlog_benches::runtime::Runtime;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::oneshot;
+use tokio::time::sleep;
+
+/// Enough for a change of a leader, with its length.
+const RECORD_BYTES: usize = 40;
+
+/// Starts a quorum in the empty directory `dir`, and measures until each node has applied all records.
+pub(crate) fn turn(dir: &Path, row: Row, writes: Writes, length: Length) -> Turn {
+    let load = Load::plain(row.partitions);
+    let state: State = load.partitions().map(|key| (key, Default::default())).collect();
+    let (network, inboxes) = Network::new(row.voters);
+    let runtime = Runtime::tokio_with_timers();
+
+    std::thread::scope(|scope| {
+        let mut nodes = Vec::new();
+        for (id, inbox) in network.ids().zip(inboxes) {
+            let write = raft_writer::start(scope, &dir.join(id.to_string()), id, &network, writes);
+            let node = Node::new(id, &network, state.clone());
+            nodes.push(scope.spawn(move || node.run(&inbox, write)));
+        }
+        runtime.block_on(all_have_applied(&network));
+
+        let for_clients = Arc::clone(&network);
+        let append = async move || {
+            let (answer, applied) = oneshot::channel();
+            for_clients.send(LEADER, Input::Proposal(encode(&load, row.records), answer));
+            applied.await.expect("the leader stays");
+        };
+        let turn = Turn::measure(&runtime, row, length, append, all_have_applied(&network));
+
+        network.ids().for_each(|id| network.send(id, Input::Stop));
+        for node in nodes {
+            let state = node.join().expect("the node has not failed");
+            let changes: usize = state.values().map(|partition| partition.epoch as usize).sum();
+            assert_eq!(changes, turn.records, "each node applies each record once");
+        }
+        turn
+    })
+}
+
+/// The first entry is the one with which the leader begins its term.
+async fn all_have_applied(network: &Network) {
+    while network.applied().min() < network.applied().max().max(Some(1)) {
+        network.send(LEADER, Input::Heartbeat);
+        sleep(Duration::from_millis(1)).await;
+    }
+}
+
+/// One entry. Each record follows one byte with its length.
+fn encode(load: &Load, records: usize) -> Vec<u8> {
+    let mut data = Vec::with_capacity(records * RECORD_BYTES);
+    for record in load.records(records) {
+        let at = data.len();
+        data.push(0);
+        record.encode(2, &mut data).expect("a change of a partition");
+        data[at] = u8::try_from(data.len() - at - 1).expect("a short record");
+    }
+    data
+}
