@@ -21,7 +21,7 @@ pub const EPOCH: Epoch = Epoch(1);
 /// # Panics
 /// On any error.
 pub fn open_log(machine: &Machine, dir: &Path) -> MetadataLog {
-    let rt = Arc::new(OneThread(machine.rt()));
+    let rt = rt(machine);
     machine.block_on(async {
         let dir =
             MetadataDir::with_rt(dir, rt, machine.backend()).await.expect("the directory can be opened");
@@ -29,6 +29,11 @@ pub fn open_log(machine: &Machine, dir: &Path) -> MetadataLog {
         log.initialize_leader_epoch(EPOCH).await.expect("the first epoch");
         log
     })
+}
+
+/// The runtime. Its lanes run during `Machine::block_on`.
+pub fn rt(machine: &Machine) -> Arc<dyn Rt> {
+    Arc::new(OneThread(machine.rt()))
 }
 
 struct OneThread(Arc<dyn Rt>);

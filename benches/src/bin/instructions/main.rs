@@ -12,6 +12,7 @@
 
 mod baseline;
 mod callgrind;
+mod leader;
 mod work;
 
 use baseline::Baseline;

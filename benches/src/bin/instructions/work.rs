@@ -1,9 +1,11 @@
 //! The work whose instructions are counted. Each one prepares its input, runs once, and then runs again inside
 //! [`counted`].
 
+use crate::leader::{BATCH, EACH, TOGETHER, commit_and_load};
 use kraftlog::{MetadataLog, Ticket};
 use kraftlog_benches::input::{Records, TIMESTAMP, batch_of};
 use kraftlog_benches::one_thread::{EPOCH, open_log};
+use kraftlog_benches::quorum::Mix;
 use kraftlog_benches::subject::{self, Subject};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions, Batches};
 use kraftlog_codecs::metadata::{MetadataRecord, examine};
@@ -24,7 +26,7 @@ const APPENDS: usize = 100;
 pub(crate) type Work = fn();
 
 /// What is counted, with the name in reports and in the baseline.
-pub(crate) const WORKS: [(&str, Work); 9] = [
+pub(crate) const WORKS: [(&str, Work); 14] = [
     ("decode the records of a snapshot batch", decode),
     ("iterate over the records of a batch", iterate),
     ("check the records of a batch", check),
@@ -34,10 +36,15 @@ pub(crate) const WORKS: [(&str, Work); 9] = [
     ("queue 100 appends", queue),
     ("commit 100 appends as one group", commit_group),
     ("commit 100 appends one after the other", commit_each),
+    ("commit and load 100 changes one after the other", || commit_and_load(Mix::Plain, EACH)),
+    ("commit and load 100 changes that wait together", || commit_and_load(Mix::Plain, TOGETHER)),
+    ("commit and load a batch of 1000 changes", || commit_and_load(Mix::Plain, BATCH)),
+    ("commit and load 100 mixed records one after the other", || commit_and_load(Mix::Mixed, EACH)),
+    ("commit and load a batch of 1000 mixed records", || commit_and_load(Mix::Mixed, BATCH)),
 ];
 
 /// Runs the work twice, each time with a new input, and counts the second run. The first one fills caches and detects the CPU.
-fn count<I>(mut prepare: impl FnMut() -> I, mut work: impl FnMut(I)) {
+pub(crate) fn count<I>(mut prepare: impl FnMut() -> I, mut work: impl FnMut(I)) {
     work(prepare());
     let mut input = Some(prepare());
     counted(&mut || input.take().into_iter().for_each(&mut work));
@@ -123,11 +130,11 @@ fn load() {
     });
 }
 
-fn nothing() {}
+pub(crate) fn nothing() {}
 
 /// Its path has the same length on every machine, unless `TMPDIR` is set. The file system may be in memory, because the work of the
 /// kernel is not counted.
-fn temp_dir() -> TempDir {
+pub(crate) fn temp_dir() -> TempDir {
     TempDir::new().expect("a temporary directory")
 }
 
