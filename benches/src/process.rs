@@ -25,6 +25,11 @@ pub fn peak_memory<T>(work: impl FnOnce() -> T) -> (T, u64) {
     (result, field("/proc/self/status", "VmHWM:") * 1024)
 }
 
+/// The bytes of memory that this process has now.
+pub fn memory() -> u64 {
+    field("/proc/self/status", "VmRSS:") * 1024
+}
+
 /// Runs another program under GNU time, without its output. Returns the seconds, and the peak memory in KiB.
 ///
 /// # Panics

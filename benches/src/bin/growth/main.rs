@@ -4,6 +4,7 @@
 //! cargo run --release -p kraftlog-benches --bin growth                 everything, about eight minutes and 10 GB of disk space
 //! cargo run --release -p kraftlog-benches --bin growth -- --quick      a first look with small sizes
 //! cargo run --release -p kraftlog-benches --bin growth -- logs         some parts only
+//! cargo run --release -p kraftlog-benches --bin growth -- soak 600     a quorum under full load for 600 s
 //! ```
 
 mod checkpoints;
@@ -11,6 +12,7 @@ mod grid;
 mod listings;
 mod logs;
 mod repairs;
+mod soak;
 
 use grid::Grid;
 use kraftlog_benches::guard::Guard;
@@ -39,10 +41,18 @@ fn main() -> ExitCode {
     {
         logs::fill_and_die(Path::new(path), place::must(bytes.parse(), Path::new(bytes)));
     }
+    if let [word, seconds] = &words[..]
+        && word == "soak"
+        && let Ok(seconds @ soak::SECONDS_MIN..) = seconds.parse()
+    {
+        return soak::run(seconds);
+    }
+
     let is_quick = words.iter().any(|word| word == "--quick");
     let wanted: Vec<_> = PARTS.iter().filter(|part| words.iter().any(|word| word == part.0)).collect();
     if words.len() != wanted.len() + usize::from(is_quick) {
         eprintln!("usage: growth [--quick] [{}]", PARTS.map(|part| part.0).join("] ["));
+        eprintln!("   or: growth soak SECONDS (at least {})", soak::SECONDS_MIN);
         return ExitCode::from(2);
     }
     let wanted = if wanted.is_empty() { PARTS.iter().collect() } else { wanted };

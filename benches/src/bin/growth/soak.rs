@@ -1,0 +1,128 @@
+//! Three voters under full load for a long time. The leader must stay, and memory and disk space must become
+//! level.
+//!
+//! A value is level if its peak in the second half is at most a quarter above that in the first half, plus an
+//! allowance. Steady growth doubles the peak.
+
+use kraftlog::LogConfig;
+use kraftlog::prelude::*;
+use kraftlog_benches::quorum::{Load, Quorum, Row, Way};
+use kraftlog_benches::{clock, machine, place, process};
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+use std::process::ExitCode;
+use std::rc::Rc;
+use std::time::Duration;
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+
+/// The quorum, and the clients with small appends.
+const ROW: &str = "3x0x100000x64x1,mixed";
+/// The records in an append of each other client. The last one needs a transaction.
+const LARGE_APPENDS: [usize; 5] = [100, 1_000, 1_000, 1_000, 12_000];
+const SAMPLE_SECONDS: u64 = 5;
+const MEMORY_ALLOWANCE_MIB: u64 = 16;
+
+/// With less, a half has no sample.
+pub(crate) const SECONDS_MIN: u64 = 2 * SAMPLE_SECONDS;
+
+pub(crate) fn run(seconds: u64) -> ExitCode {
+    let dir = place::fresh(place::beside_program());
+    println!("{}", machine::describe(dir.path()));
+
+    let row = Row::parse(ROW).expect("a valid row");
+    let quorum = Quorum::start(dir.path(), row, Way::Default);
+    let result = quorum.block_on(soak(&quorum, row, dir.path(), seconds));
+    quorum.close();
+
+    if let Err(reason) = result {
+        eprintln!("soak: {reason}");
+        return ExitCode::FAILURE;
+    }
+    ExitCode::SUCCESS
+}
+
+async fn soak(quorum: &Quorum, row: Row, dir: &Path, seconds: u64) -> Result<(), String> {
+    let mut clients = JoinSet::new();
+    for records in std::iter::repeat_n(row.records, row.tasks).chain(LARGE_APPENDS) {
+        clients.spawn_local(append(quorum.leadership(), quorum.load(), records));
+    }
+
+    let (start, snapshots_before) = (clock::now(), quorum.snapshots());
+    let (mut memory, mut disk) = (Vec::new(), Vec::new());
+    println!("seconds  records/s  memory, MiB  disk, MiB  loader lag, records  snapshots");
+
+    for _ in 0..seconds / SAMPLE_SECONDS {
+        let (from, committed_before) = (clock::now(), committed(quorum));
+        sleep(Duration::from_secs(SAMPLE_SECONDS)).await;
+
+        let rate = (committed(quorum) - committed_before) as f64 / from.elapsed().as_secs_f64();
+        let (memory_mib, disk_mib) = (process::memory() >> 20, disk_bytes(dir) >> 20);
+        let (lag, snapshots) = (loader_lag(quorum), quorum.snapshots() - snapshots_before);
+        let time = start.elapsed().as_secs();
+        println!("{time:>7} {rate:>10.0} {memory_mib:>12} {disk_mib:>10} {lag:>20} {snapshots:>10}");
+        memory.push(memory_mib);
+        disk.push(disk_mib);
+
+        let epoch = quorum.leadership().epoch();
+        if let Some(member) = quorum.members().find(|member| member.election().epoch != epoch) {
+            return Err(format!("an election has happened: node {} has left epoch {epoch}", member.id()));
+        }
+        if let Some(ended) = clients.try_join_next() {
+            ended.expect("no client panics").map_err(|error| format!("an append has failed: {error:#}"))?;
+        }
+    }
+
+    if quorum.members().any(|member| member.metrics().segments_removed() == 0) {
+        println!("A voter has removed no segment yet, so only a longer run can show level disk space.");
+    }
+    // A log frees its space in whole segments.
+    let segments_mib = row.voters as u64 * (LogConfig::default().segment_bytes_max >> 20);
+    check_level("memory", &memory, MEMORY_ALLOWANCE_MIB).and(check_level("disk space", &disk, segments_mib))
+}
+
+/// Returns only after a failure.
+async fn append(leadership: Leadership, load: Rc<Load>, records: usize) -> Result<(), EngineError> {
+    loop {
+        leadership.room().await?;
+        leadership.append(load.records(records))?.committed().await?;
+    }
+}
+
+fn committed(quorum: &Quorum) -> i64 {
+    quorum.members().map(|member| member.ends().high_watermark.0).max().expect("a voter")
+}
+
+/// The committed records that the slowest loader lacks.
+fn loader_lag(quorum: &Quorum) -> i64 {
+    let loaded = quorum.members().map(|member| member.loader().image().provenance().end_offset).min();
+    committed(quorum) - loaded.expect("a voter")
+}
+
+/// A file that is removed meanwhile counts as empty.
+fn disk_bytes(path: &Path) -> u64 {
+    match std::fs::read_dir(path) {
+        Ok(entries) => entries.flatten().map(|entry| disk_bytes(&entry.path())).sum(),
+        Err(_) => path.metadata().map_or(0, |file| file.blocks() * 512),
+    }
+}
+
+fn check_level(what: &str, samples_mib: &[u64], allowance_mib: u64) -> Result<(), String> {
+    let (first, second) = samples_mib.split_at(samples_mib.len() / 2);
+    let [first, second] = [first, second].map(|half| *half.iter().max().expect("a sample"));
+    let limit = first + first / 4 + allowance_mib;
+
+    println!("peak of {what}: {first} MiB in the first half, {second} MiB in the second; limit {limit} MiB");
+    if second <= limit { Ok(()) } else { Err(format!("{what} has not become level")) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn space_that_is_freed_in_steps_is_level_and_steady_growth_is_not() {
+        assert!(check_level("space", &[100, 900, 200, 1000, 300, 1100], 16).is_ok());
+        assert!(check_level("space", &[200, 300, 400, 500, 600, 700], 16).is_err());
+    }
+}
