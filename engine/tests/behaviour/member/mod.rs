@@ -2,6 +2,7 @@
 
 mod addresses;
 mod all_voters;
+mod appends;
 mod cluster_id;
 mod configuration;
 mod elections;
