@@ -116,7 +116,7 @@ fn check_and_report(
     step: fn(TaskFigures) -> Figures,
     report: &mut Report<'_>,
 ) -> Result<()> {
-    let (backend, Appended { acks, took, syncs, .. }) = match outcome {
+    let (backend, Appended { acks, took, syncs, batches, .. }) = match outcome {
         Outcome::Appended(backend, appended) => (backend, appended),
         Outcome::NoRing(reason) => {
             let text = format!("did not append through io_uring: {reason}");
@@ -132,12 +132,11 @@ fn check_and_report(
     let records = acks.len() as u64 * RECORDS_PER_APPEND;
     let seconds = took.as_secs_f64();
     let text = format!(
-        "{} async task(s) appended {records} records in {} batches to a log on the same thread: {:.0} \
+        "{} async task(s) appended {records} records in {batches} batches to a log on the same thread: {:.0} \
          records/s, {:.1} batches per sync; back end: {backend}",
         args.tasks,
-        acks.len(),
         records as f64 / seconds,
-        acks.len() as f64 / syncs.max(1) as f64,
+        batches as f64 / syncs.max(1) as f64,
     );
     let figures =
         TaskFigures { backend: Some(backend.backend), reason: backend.reason, records, seconds, syncs };

@@ -40,7 +40,7 @@ pub(crate) enum Figures {
     Append {
         tasks: u64,
         records: u64,
-        batches: usize,
+        batches: u64,
         seconds: f64,
         syncs: u64,
         append_median_ms: f64,

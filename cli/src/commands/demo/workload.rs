@@ -1,8 +1,8 @@
 //! The appends of the demo, and the check that all acknowledged ones are in the log.
 //!
-//! One append creates one topic with ten records in one batch: the topic, eight partitions, and one
-//! configuration. All bytes follow from (epoch, task, number), so the check can create the records of
-//! every acknowledged append again and compare them.
+//! One append creates one topic with ten records: the topic, eight partitions, and one configuration. It can
+//! share its batch with other appends. All bytes follow from (epoch, task, number), so the check can create
+//! the records of every acknowledged append again and compare them.
 
 use super::error::Result;
 use super::node;
@@ -113,6 +113,8 @@ pub(crate) struct Appended {
     pub(crate) took: Duration,
     /// Number of syncs in that time.
     pub(crate) syncs: u64,
+    /// Number of batches that have the appends.
+    pub(crate) batches: u64,
 }
 
 /// Divides `appends` among `tasks` async tasks, which run at once on the caller's thread. Each waits for a
@@ -125,15 +127,19 @@ pub(crate) async fn append(
 ) -> Result<Appended> {
     let rt = &**member.unchecked_log().rt();
     let begun = rt.monotonic();
-    let syncs_before = count_syncs(member).await?;
+    let before = count_writes(member).await?;
 
     let share = |task| appends / tasks + u64::from(task < appends % tasks);
     let clients = (0..tasks).map(|task| run_task(leadership, rt, task, share(task), on_ack));
     let results = try_join_all(clients).await?;
 
+    let took = rt.monotonic().saturating_sub(begun);
+    let after = count_writes(member).await?;
+
     let mut appended = Appended {
-        took: rt.monotonic().saturating_sub(begun),
-        syncs: count_syncs(member).await? - syncs_before,
+        took,
+        syncs: after.syncs - before.syncs,
+        batches: after.batches - before.batches,
         ..Appended::default()
     };
     for (acks, waits) in results {
@@ -146,10 +152,18 @@ pub(crate) async fn append(
     Ok(appended)
 }
 
-async fn count_syncs(member: &Member) -> Result<u64> {
+/// What the log has written since its open.
+struct Writes {
+    syncs: u64,
+    batches: u64,
+}
+
+async fn count_writes(member: &Member) -> Result<Writes> {
     // A client can learn of its commit before the log has counted that sync.
     member.unchecked_log().flush().await?;
-    Ok(member.metrics().groups_committed())
+
+    let metrics = member.metrics();
+    Ok(Writes { syncs: metrics.groups_committed(), batches: metrics.batches_appended() })
 }
 
 async fn run_task(
@@ -184,16 +198,17 @@ pub(crate) fn missing(member: &Member, acks: &[Ack]) -> Result<u64> {
     let mut found = 0u64;
 
     node::for_each_batch(member, |batch| {
-        let base = batch.header().base_offset;
-        while open.next_if(|ack| ack.offset < base).is_some() {}
-        let Some(ack) = open.next_if(|ack| ack.offset == base) else { return Ok(()) };
+        let header = batch.header();
+        let values = batch.records()?.map(|record| Ok(record?.payload())).collect::<Result<Vec<_>>>()?;
 
-        let expected = Topic::new(ack.epoch, ack.task, ack.number)?.encoded()?;
-        let mut same = batch.header().records_count as usize == expected.len();
-        for (record, expected) in batch.records()?.zip(&expected) {
-            same &= record?.value == Some(expected.as_slice());
+        while let Some(ack) = open.next_if(|ack| ack.offset < header.next_offset()) {
+            let expected = Topic::new(ack.epoch, ack.task, ack.number)?.encoded()?;
+            let first = usize::try_from(ack.offset - header.base_offset).ok();
+            let stored = first.and_then(|first| values.get(first..first + expected.len()));
+
+            let is_equal = stored.is_some_and(|stored| stored == expected);
+            found += u64::from(is_equal && header.leader_epoch == ack.epoch);
         }
-        found += u64::from(same && batch.header().leader_epoch == ack.epoch);
         Ok(())
     })?;
     Ok(acks.len() as u64 - found)
