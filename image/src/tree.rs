@@ -297,11 +297,23 @@ impl<K, V> Default for Tree<K, V> {
 
 /// The index of the entry with this key, or else the one that it would get.
 fn search<K: Borrow<Q>, V, Q: Ord + ?Sized>(entries: &[(K, V)], key: &Q) -> Result<usize, usize> {
-    entries.binary_search_by(|(other, _)| other.borrow().cmp(key))
+    let index = partition_point(entries, |other| other.borrow() < key);
+    if entries.get(index).is_some_and(|(other, _)| other.borrow() == key) { Ok(index) } else { Err(index) }
 }
 
 fn child_for<K: Borrow<Q>, V, Q: Ord + ?Sized>(children: &[Child<K, V>], key: &Q) -> usize {
-    children[1..].partition_point(|(first, _)| first.borrow() <= key)
+    partition_point(&children[1..], |first| first.borrow() <= key)
+}
+
+/// A key that owns no memory is in the node itself. To compare all of these is faster than a binary search,
+/// in which each step waits for the cache line of the one before.
+#[inline(always)]
+fn partition_point<K, V>(entries: &[(K, V)], is_before: impl Fn(&K) -> bool) -> usize {
+    if std::mem::needs_drop::<K>() {
+        entries.partition_point(|(key, _)| is_before(key))
+    } else {
+        entries.iter().map(|(key, _)| usize::from(is_before(key))).sum()
+    }
 }
 
 /// Reads each cache line, which is larger than two entries. A fixed number of steps needs no branch.
