@@ -18,6 +18,11 @@ use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_image::Image;
 use kraftlog_image::internal::{Editor, Refused};
 
+/// Judges a record with the state before it.
+trait Rules: Fn(&Image, &Owners, &MetadataRecord<'_>) -> Result<(), String> {}
+
+impl<F: Fn(&Image, &Owners, &MetadataRecord<'_>) -> Result<(), String>> Rules for F {}
+
 /// No transaction is open between two calls.
 pub(super) struct Draft {
     editor: Editor,
@@ -70,31 +75,27 @@ impl Draft {
     ) -> Result<Offset, EngineError> {
         let values = metadata_version_upgrade(&self.replayed, to, Some(cluster_id))?;
         let records = Encoded::again(self.version(), values.iter().map(Vec::as_slice))?;
-        self.queue(term, &records, |_, _, _| Ok(()))
+        self.queue(term, &records, |_: &Image, _: &Owners, _: &MetadataRecord<'_>| Ok(()))
     }
 
-    fn queue(
-        &mut self,
-        term: &Term,
-        records: &Encoded,
-        rules: impl Fn(&Image, &Owners, &MetadataRecord<'_>) -> Result<(), String>,
-    ) -> Result<Offset, EngineError> {
+    fn queue(&mut self, term: &Term, records: &Encoded, rules: impl Rules) -> Result<Offset, EngineError> {
         let replayed = self.replayed_after(records)?;
         if self.commit_for_room(term) > term.log.high_watermark() {
             return Err(QuorumError::NoRoom { limit: term.log.options().uncommitted_records_max }.into());
         }
 
         let now_ms = term.log.now_ms();
-        let batches = records.pack(term, now_ms)?;
+        let batches = records.pack(term, now_ms).or_else(|error| {
+            // The rules explain a record better than the log does.
+            self.try_on_copy(records, &rules).and(Err(error))
+        })?;
         let bytes = batches.iter().map(|batch| batch.bytes.len()).sum();
         let mut share = term.log.take_share(bytes).inspect_err(|_| self.full_queue_end = self.end())?;
 
         // This is the last step that can refuse.
-        let applied = self.editor.apply(records.values(), |image, record| {
-            rules(image, &self.owners, record).map(|()| self.owners.expect(image, record))
-        });
+        let applied = apply(&mut self.editor, &mut self.owners, records, &rules);
         self.owners.settle(self.editor.image());
-        applied.map_err(explain)?;
+        applied?;
         self.replayed = replayed;
         self.editor.provenance_mut().timestamp_ms = now_ms;
 
@@ -120,6 +121,13 @@ impl Draft {
         Offset(self.image().provenance().end_offset)
     }
 
+    #[cold]
+    fn try_on_copy(&mut self, records: &Encoded, rules: impl Rules) -> Result<(), EngineError> {
+        let applied = apply(&mut Editor::new(self.image().clone()), &mut self.owners, records, rules);
+        self.owners.settle(self.editor.image());
+        applied
+    }
+
     fn replayed_after(&self, records: &Encoded) -> Result<ReplayedState, EngineError> {
         let refused = |error| EngineError::new(ErrorKind::Refused, error);
         let mut replayed = self.replayed.clone();
@@ -137,6 +145,19 @@ impl Draft {
         replayed.check(self.end()).map_err(refused)?;
         Ok(replayed)
     }
+}
+
+/// [`Owners::settle`] must follow.
+fn apply(
+    editor: &mut Editor,
+    owners: &mut Owners,
+    records: &Encoded,
+    rules: impl Rules,
+) -> Result<(), EngineError> {
+    let applied = editor.apply(records.values(), |image, record| {
+        rules(image, owners, record).map(|()| owners.expect(image, record))
+    });
+    Ok(applied.map_err(explain)?)
 }
 
 fn explain(refused: Refused) -> QuorumError {
