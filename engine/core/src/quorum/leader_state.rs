@@ -7,8 +7,7 @@ use super::term::Term;
 use crate::contents::observed::Watch;
 use crate::sync::Mutex;
 use crate::values::ids::Offset;
-use std::sync::atomic::AtomicI64;
-use std::sync::{Arc, OnceLock};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 pub(super) struct LeaderState {
@@ -18,8 +17,6 @@ pub(super) struct LeaderState {
     pub(super) activation: futures_util::lock::Mutex<()>,
     /// After the end, the order of the successors is not known any more.
     pub(super) resignation: OnceLock<EndEpochRequest>,
-    /// The highest end for whose commit a client has begun to wait.
-    pub(super) awaited_end: Arc<AtomicI64>,
     /// With it, followers can fetch a batch during its sync.
     _watch: Watch,
 }
@@ -56,7 +53,6 @@ impl LeaderState {
             checks: Mutex::default(),
             activation: futures_util::lock::Mutex::new(()),
             resignation: OnceLock::new(),
-            awaited_end: Arc::default(),
         }
     }
 }

@@ -21,7 +21,7 @@ use std::cmp::Reverse;
 use std::fmt;
 use std::pin::pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The right to append in one epoch. Get it from [`Member::wait_for_leadership`]. Clones share it.
 ///
@@ -41,12 +41,12 @@ pub struct Leadership {
 }
 
 /// Records that are queued. Dropping it does not take them back.
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 #[must_use = "the records can still be lost; wait for `committed` before you answer a client"]
 pub struct Commit {
     term: Term,
     end: Offset,
-    awaited_end: Arc<AtomicI64>,
+    was_awaited: AtomicBool,
 }
 
 impl Member {
@@ -257,7 +257,7 @@ impl Leadership {
     }
 
     pub(super) fn commit_of(&self, end: Offset) -> Commit {
-        Commit { term: self.term().clone(), end, awaited_end: Arc::clone(&self.inner.awaited_end) }
+        Commit { term: self.term().clone(), end, was_awaited: AtomicBool::new(false) }
     }
 
     /// No other call of this leadership appends meanwhile.
@@ -334,8 +334,8 @@ impl Commit {
     /// Waits until the records are committed, and returns the offset after the last one. From then on, each later leader has them. The loader
     /// shows them after its [`wait_for`](crate::loader::Loader::wait_for).
     ///
-    /// The first wait for new records lets your other tasks run, also if they are committed already. So a loop
-    /// of appends cannot starve its runtime.
+    /// The first wait lets your other tasks run, also if the records are committed already. So a loop of appends
+    /// cannot starve its runtime. `now_or_never` has the result at once.
     ///
     /// # Errors
     /// The leadership has ended first, or the log is closed or fenced. **The outcome is unknown**: the next leader may commit the records or
@@ -344,11 +344,18 @@ impl Commit {
     /// # Cancel safety
     /// Dropping the future loses nothing; call it again.
     pub async fn committed(&self) -> Result<Offset, EngineError> {
-        let is_newest = self.awaited_end.fetch_max(self.end.0, Ordering::Relaxed) < self.end.0;
+        let is_first = !self.was_awaited.swap(true, Ordering::Relaxed);
         let committed = pin!(self.term.committed(self.end));
 
-        let outcome = if is_newest { with_a_turn(committed).await } else { committed.await };
+        let outcome = if is_first { with_a_turn(committed).await } else { committed.await };
         outcome.map(|()| self.end)
+    }
+}
+
+impl Clone for Commit {
+    fn clone(&self) -> Commit {
+        let was_awaited = AtomicBool::new(self.was_awaited.load(Ordering::Relaxed));
+        Commit { term: self.term.clone(), end: self.end, was_awaited }
     }
 }
 

@@ -1,8 +1,9 @@
 //! Gives the other tasks of an executor a turn.
 
+use futures_util::task::noop_waker_ref;
 use std::future::poll_fn;
 use std::pin::Pin;
-use std::task::Poll;
+use std::task::{Poll, Waker};
 
 /// Is pending once. A loop whose other futures are always ready would otherwise keep its thread for ever.
 pub(crate) async fn let_others_run() {
@@ -18,16 +19,25 @@ pub(crate) async fn let_others_run() {
 }
 
 /// Awaits `work`, and is pending at least once. That costs nothing if `work` has to wait anyway.
+///
+/// A caller without a real waker, such as `now_or_never`, only asks for the state, and gets it at once.
 pub(crate) async fn with_a_turn<T>(mut work: Pin<&mut impl Future<Output = T>>) -> T {
-    let mut polls = 0_u64;
-    let result = poll_fn(|context| {
-        polls += 1;
-        work.as_mut().poll(context)
+    let mut has_waited = false;
+    let (result, needs_turn) = poll_fn(|context| {
+        let Poll::Ready(result) = work.as_mut().poll(context) else {
+            has_waited = true;
+            return Poll::Pending;
+        };
+        Poll::Ready((result, !has_waited && !wakes_nobody(context.waker())))
     })
     .await;
 
-    if polls == 1 {
+    if needs_turn {
         let_others_run().await;
     }
     result
+}
+
+fn wakes_nobody(waker: &Waker) -> bool {
+    waker.will_wake(noop_waker_ref()) || waker.will_wake(Waker::noop())
 }

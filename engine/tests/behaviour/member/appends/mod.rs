@@ -3,3 +3,4 @@
 mod histories;
 mod model;
 mod records;
+mod together;
