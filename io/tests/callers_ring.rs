@@ -331,7 +331,7 @@ fn the_helper_writes_with_portable_and_beside_a_ring_that_the_kernel_polls() {
 }
 
 #[test]
-fn one_step_is_preferred_only_with_a_ring_and_for_a_small_append_to_prepared_space() {
+fn one_step_is_preferred_for_a_small_append_to_zeros_and_with_a_ring_also_to_reserved_space() {
     let (temporary, (rt, report)) = (
         tempfile::NamedTempFile::new().unwrap(),
         ThreadRt::from_env_or_portable(Path::new("."), BackendChoice::Uring).unwrap(),
@@ -346,10 +346,10 @@ fn one_step_is_preferred_only_with_a_ring_and_for_a_small_append_to_prepared_spa
             }
             file.sync_data().await.unwrap();
             let preferred = || [4096, 512 << 10, 513 << 10].map(|bytes| file.prefers_one_step(0, bytes));
-            assert_eq!(preferred(), [has_ring, false, false]);
+            assert_eq!(preferred(), [true, false, false]);
 
             file.allocate(Allocate::Extend, 4096, 1 << 20).await.unwrap();
-            assert_eq!(preferred(), [has_ring, has_ring, false]);
+            assert_eq!(preferred(), [true, has_ring, false]);
             file.set_len(0).await.unwrap();
             assert_eq!(preferred(), [false; 3]);
         }

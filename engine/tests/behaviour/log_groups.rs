@@ -161,7 +161,7 @@ fn the_lane_waits_for_three_quarters_of_many_clients_that_block() {
 }
 
 #[test]
-fn a_large_append_ends_the_wait() {
+fn an_append_that_fills_the_group_ends_the_wait() {
     let machine = machine(DISK);
     machine.block_on(async {
         let (log, _ticket) = waiting_log(&machine).await;
@@ -172,7 +172,8 @@ fn a_large_append_ends_the_wait() {
             None
         });
 
-        let _large = log.append_at(Offset(25), Epoch(1), big_batch(0, 1, 600_000)).unwrap();
+        let large = big_batch(0, 1, LogConfig::default().group_bytes_max - 100);
+        let _large = log.append_at(Offset(25), Epoch(1), large).unwrap();
         pause(&machine, MOMENT_US).await;
         assert!(*steps.lock() > 0, "the lane still waits");
     });

@@ -258,6 +258,12 @@ pub(super) fn topic(name: &str) -> TopicRecord<'_> {
     TopicRecord { name, topic_id, ..TopicRecord::default() }
 }
 
+/// Writes a topic, so that no later append shares its batch.
+pub(super) async fn append_own_batch(leadership: &Leadership, leader: &Member, name: &str) {
+    let _ = leadership.append([topic(name)]).unwrap();
+    leader.unchecked_log().flush().await.unwrap();
+}
+
 /// The committed topics, sorted.
 pub(super) async fn topics(member: &Member) -> Vec<String> {
     let image = member.loader().wait_for(member.ends().high_watermark).await.unwrap();

@@ -127,7 +127,7 @@ fn a_leader_steps_down_if_its_majority_fetches_but_stores_nothing() {
     place.run(async {
         let leadership = lead(&one, &[&two]).await;
         for name in ["a", "b", "c", "d", "e"] {
-            let _ = leadership.append([topic(name)]).unwrap();
+            append_own_batch(&leadership, &one, name).await;
         }
         let check = async || {
             place.rt.sleep(Duration::from_secs(3)).await;

@@ -82,7 +82,9 @@ fn a_replica_has_caught_up_when_it_reaches_the_end_of_this_fetch_or_of_the_one_b
     quorum.place.run(async {
         let leadership = lead(one, &[two]).await;
         let append_and_fetch = async |names: &[&str]| {
-            names.iter().for_each(|name| drop(leadership.append([topic(name)]).unwrap()));
+            for name in names {
+                append_own_batch(&leadership, one, name).await;
+            }
             quorum.sleep(1000).await;
             fetch_once(one, two).await.unwrap();
             state_of(&leadership, two)
