@@ -130,7 +130,7 @@ impl Records {
     }
 }
 
-fn array<'a, T, I, const N: usize>(elements: [I; N]) -> ArrayBuf<T>
+pub(crate) fn array<'a, T, I, const N: usize>(elements: [I; N]) -> ArrayBuf<T>
 where
     T: Element<'static>,
     I: Element<'a, At<'static> = T>,

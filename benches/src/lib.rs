@@ -8,8 +8,8 @@
 //! - [`clients`]: many clients at the same time; [`sustained`]: appends without rests; [`runtime`]: where their tasks run;
 //! - [`swap`], [`bootstrap`]: a new `meta.properties`, and the first transaction of a cluster;
 //! - [`input`]: records, batches, and snapshots for the benches; [`broker`]: the replicas of a stopped broker;
-//! - [`cluster`]: the snapshot and the log of a cluster with mixed topics;
-//! - [`one_thread`]: a log whose lanes run on one thread, to count instructions and allocations;
+//! - [`cluster`]: the snapshot and the log of a cluster with mixed topics; [`crowd`]: many entries of each kind;
+//! - [`one_thread`]: a log or a voter whose lanes run on one thread, to count instructions and allocations;
 //! - [`place`]: the directory of the files; [`clock`]: the only module that reads the time;
 //! - [`process`]: the bytes that this process reads, and its memory; [`machine`]: where it runs;
 //! - [`page`]: the table and the picture of `docs/performance.md`.
@@ -23,6 +23,7 @@ pub mod broker;
 pub mod clients;
 pub mod clock;
 pub mod cluster;
+pub mod crowd;
 #[cfg(target_os = "linux")]
 pub mod direct;
 pub mod guard;

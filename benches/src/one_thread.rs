@@ -3,7 +3,11 @@
 //! Each run does the same steps in the same order. So instructions and allocations can be counted, also those of the
 //! lanes. The order and the clock come from a simulated machine, the files from the portable back end.
 
-use kraftlog::{Epoch, LogConfig, MetadataDir, MetadataLog};
+use crate::quorum::format_voter;
+use crate::runtime::Runtime;
+use kraftlog::quorum::{Leadership, Member};
+use kraftlog::{Epoch, LogConfig, MetadataDir, MetadataLog, NodeId};
+use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_io::BoxFuture;
 use kraftlog_io::sim::Machine;
 use kraftlog_io::{LaneFn, PortableDisk, Rt};
@@ -12,6 +16,7 @@ use std::path::Path;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
+use tempfile::TempDir;
 
 /// The leader epoch of the log.
 pub const EPOCH: Epoch = Epoch(1);
@@ -31,8 +36,54 @@ pub fn open_log(machine: &Machine, dir: &Path) -> MetadataLog {
     })
 }
 
-/// The runtime. Its lanes run during `Machine::block_on`.
-pub fn rt(machine: &Machine) -> Arc<dyn Rt> {
+/// The leader of a new quorum with one voter. Its calls panic on any error.
+pub struct OnlyVoter {
+    /// The lanes run during its `block_on`.
+    pub machine: Machine,
+    /// It is active.
+    pub leadership: Leadership,
+    member: Member,
+    _dir: TempDir,
+}
+
+impl OnlyVoter {
+    /// Formats and starts it in a temporary directory.
+    pub fn start() -> OnlyVoter {
+        let dir = TempDir::new().expect("a temporary directory");
+        let machine = Machine::new(1);
+        let builder = Runtime::tokio().block_on(format_voter(dir.path(), NodeId(1), 1));
+        let builder = builder.runtime(rt(&machine), machine.backend());
+
+        let member = machine.block_on(builder.start()).expect("the node starts");
+        let leadership = machine.block_on(member.lead_alone()).expect("the only voter leads");
+        machine.block_on(leadership.activate()).expect("the leader becomes active");
+        OnlyVoter { machine, leadership, member, _dir: dir }
+    }
+
+    /// Makes these appends, which wait together, and then waits until the loader has them.
+    pub fn commit_and_load<'a>(
+        &self,
+        appends: impl IntoIterator<Item = impl IntoIterator<Item = MetadataRecord<'a>>>,
+    ) {
+        let append = |records| self.leadership.append(records).expect("the leader takes the records");
+        let commits = Vec::from_iter(appends.into_iter().map(append));
+
+        self.machine.block_on(async {
+            for commit in commits {
+                commit.committed().await.expect("the leader stays");
+            }
+            let end = self.member.ends().high_watermark;
+            self.member.loader().wait_for(end).await.expect("the loader runs");
+        });
+    }
+
+    /// Afterwards, no snapshot is due or being written.
+    pub fn finish_snapshots(&self) {
+        self.machine.block_on(self.member.loader().finish_snapshots());
+    }
+}
+
+fn rt(machine: &Machine) -> Arc<dyn Rt> {
     Arc::new(OneThread(machine.rt()))
 }
 

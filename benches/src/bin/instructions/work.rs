@@ -1,7 +1,7 @@
 //! The work whose instructions are counted. Each one prepares its input, runs once, and then runs again inside
 //! [`counted`].
 
-use crate::leader::{BATCH, EACH, TOGETHER, commit_and_load};
+use crate::leader::{BATCH, EACH, TOGETHER, commit_and_load, each_type_beside};
 use kraftlog::{MetadataLog, Ticket};
 use kraftlog_benches::input::{Records, TIMESTAMP, batch_of};
 use kraftlog_benches::one_thread::{EPOCH, open_log};
@@ -26,7 +26,7 @@ const APPENDS: usize = 100;
 pub(crate) type Work = fn();
 
 /// What is counted, with the name in reports and in the baseline.
-pub(crate) const WORKS: [(&str, Work); 14] = [
+pub(crate) const WORKS: [(&str, Work); 16] = [
     ("decode the records of a snapshot batch", decode),
     ("iterate over the records of a batch", iterate),
     ("check the records of a batch", check),
@@ -41,6 +41,8 @@ pub(crate) const WORKS: [(&str, Work); 14] = [
     ("commit and load a batch of 1000 changes", || commit_and_load(Mix::Plain, BATCH)),
     ("commit and load 100 mixed records one after the other", || commit_and_load(Mix::Mixed, EACH)),
     ("commit and load a batch of 1000 mixed records", || commit_and_load(Mix::Mixed, BATCH)),
+    ("commit and load a record of each type beside 1000", || each_type_beside(1_000)),
+    ("commit and load a record of each type beside 100000", || each_type_beside(100_000)),
 ];
 
 /// Runs the work twice, each time with a new input, and counts the second run. The first one fills caches and detects the CPU.
@@ -134,7 +136,7 @@ pub(crate) fn nothing() {}
 
 /// Its path has the same length on every machine, unless `TMPDIR` is set. The file system may be in memory, because the work of the
 /// kernel is not counted.
-pub(crate) fn temp_dir() -> TempDir {
+fn temp_dir() -> TempDir {
     TempDir::new().expect("a temporary directory")
 }
 
