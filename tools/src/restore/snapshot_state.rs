@@ -37,7 +37,7 @@ pub(super) async fn at(
     // The image ends before an open transaction, so it may have no record of that batch.
     let split_batch = split_batch.filter(|batch| batch.start < Offset(at.end_offset));
     if let Some(batch) = &split_batch {
-        refuse_half_created_topic(&image, batch)?;
+        refuse_half_created_topic(disk, &copy.path, &image, batch).await?;
         if split_batch_has_acls {
             refuse_half_changed_access(disk, &copy.path, &image, batch).await?;
         }

@@ -11,8 +11,20 @@ use std::path::Path;
 
 /// Kafka creates a topic in one batch: the topic, its configs, and then its partitions. The fit would add missing partitions from the
 /// disks, but without its configs, the topic gets the retention of the brokers.
-pub(super) fn refuse_half_created_topic(image: &Image, batch: &Range<Offset>) -> Result<(), RestoreError> {
-    match image.topics().iter_by_name().find(|topic| topic.partition_count() == 0) {
+pub(super) async fn refuse_half_created_topic(
+    disk: &dyn Disk,
+    dir: &Path,
+    image: &Image,
+    batch: &Range<Offset>,
+) -> Result<(), RestoreError> {
+    let mut empty = image.topics().iter_by_name().filter(|topic| topic.partition_count() == 0).peekable();
+    if empty.peek().is_none() {
+        return Ok(());
+    }
+
+    // A program can create a topic without partitions.
+    let before = state_before(disk, dir, batch.start).await?.unwrap_or_default();
+    match empty.find(|topic| before.topics().by_id(topic.id()).is_none()) {
         Some(topic) => {
             Err(RestoreError::PointInsideCreation { topic: topic.name().to_owned(), batch: batch.clone() })
         }
@@ -36,14 +48,19 @@ pub(super) async fn refuse_half_changed_access(
     let has_topics =
         |end: &Image| image.topics().iter().all(|topic| end.topics().by_id(topic.id()).is_some());
 
-    let mut ends = Vec::new();
+    let (mut ends, mut has_other_acls) = (Vec::new(), false);
     for end in [batch.start, batch.end] {
-        ends.extend(state_before(disk, dir, end).await?.filter(has_topics));
+        let state = state_before(disk, dir, end).await?;
+        has_other_acls |= state.as_ref().is_none_or(|state| state.acls() != image.acls());
+
+        ends.extend(state.filter(has_topics));
         if !may_grant_more(image, &ends) {
             return Ok(());
         }
     }
-    Err(RestoreError::PointInsideAclChange { batch: batch.clone() })
+
+    // Several requests in one batch can create one topic and remove another, so that no end has all topics.
+    if has_other_acls { Err(RestoreError::PointInsideAclChange { batch: batch.clone() }) } else { Ok(()) }
 }
 
 /// `None` if it cannot be replayed.

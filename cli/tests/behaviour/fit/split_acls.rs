@@ -5,7 +5,7 @@ use super::cluster::{batch, succeeded, topic_id};
 use super::deleted_topic::{SURVEYS, Stopped, id_of};
 use kraftlog_codecs::metadata::{
     AccessControlEntryRecord, BeginTransactionRecord, EndTransactionRecord, MetadataRecord, NoOpRecord,
-    RemoveAccessControlEntryRecord, RemoveTopicRecord,
+    PartitionRecord, RemoveAccessControlEntryRecord, RemoveTopicRecord, TopicRecord,
 };
 use kraftlog_image::Acl;
 use kraftlog_image::effects::AccessRequest;
@@ -72,6 +72,10 @@ fn everybody() -> MetadataRecord<'static> {
     add_acl(2, Acl::ALLOW, "User:*", "audit")
 }
 
+fn new_topic() -> MetadataRecord<'static> {
+    TopicRecord { name: "new", topic_id: topic_id(9), ..Default::default() }.into()
+}
+
 fn guest(permission: i8) -> MetadataRecord<'static> {
     add_acl(3, permission, "User:guest", "audit")
 }
@@ -97,6 +101,28 @@ fn a_point_between_the_removal_of_an_acl_and_that_of_its_topic_is_refused() {
         vec![remove_acl(1), removal.into()]
     });
     assert_refused(&cluster, "");
+}
+
+// A leader had put independent appends into one batch, and the operator could name no point between them.
+#[test]
+fn a_point_with_the_acls_of_both_ends_is_accepted_between_a_new_topic_and_a_removed_one() {
+    let cluster = with_batch(|cluster| {
+        let partition = PartitionRecord { topic_id: topic_id(9), partition_id: 0, ..Default::default() };
+        let removal = RemoveTopicRecord { topic_id: id_of(cluster, "audit"), ..Default::default() };
+        vec![new_topic(), partition.into(), everybody(), remove_acl(2), removal.into()]
+    });
+
+    assert!(cluster.plan(&format!("{SURVEYS} --at {}", END + 4)).contains("inside the batch"));
+    assert_refused_at(&cluster, "", END + 3, END + 5);
+}
+
+#[test]
+fn a_topic_without_partitions_from_an_earlier_batch_is_no_half_creation() {
+    let cluster = Stopped::new("");
+    Branch::cut(&cluster, "1", branches::END)
+        .append(new_topic())
+        .append_batch(vec![everybody(), guest(Acl::ALLOW)]);
+    assert_accepted(&cluster);
 }
 
 /// The state at a point in a transaction is that before the transaction.
