@@ -9,6 +9,8 @@ use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::metadata::*;
 use kraftlog_codecs::uuid::Uuid;
 
+/// Beside 100,000 entries, a record may cost this many times as much as beside 1,000.
+pub const FACTOR_MAX: u64 = 4;
 /// The records in one append that fills the cluster.
 const FILL_RECORDS: usize = 5_000;
 /// This topic has all partitions. The others have none.
@@ -36,13 +38,8 @@ impl Crowd {
 
     /// Records of each type, which create, change, and remove one more entry of each kind.
     pub fn next_records(&mut self) -> Records {
-        let mut records = Records::default();
-        create(self.next, &mut records);
-        change(self.next, &mut records);
-        remove(self.next, &mut records);
-
         self.next += 1;
-        records
+        life_of(self.next - 1)
     }
 
     /// Appends one of these records, and waits until the loader has it. Returns the name of its type.
@@ -51,6 +48,19 @@ impl Crowd {
         self.voter.commit_and_load([[record]]);
         record.type_name().expect("a known type")
     }
+}
+
+/// The types of [`Crowd::next_records`], in their order.
+pub fn type_names() -> Vec<&'static str> {
+    life_of(1).iter().filter_map(|value| decode(value).type_name()).collect()
+}
+
+fn life_of(number: i32) -> Records {
+    let mut records = Records::default();
+    create(number, &mut records);
+    change(number, &mut records);
+    remove(number, &mut records);
+    records
 }
 
 fn create(number: i32, records: &mut Records) {

@@ -2,10 +2,9 @@
 //! cluster. A search that allocates nothing shows in the counts of instructions.
 
 use allocation_counter::measure;
-use kraftlog_benches::crowd::Crowd;
+use kraftlog_benches::crowd::{Crowd, FACTOR_MAX};
 use std::collections::BTreeMap;
 
-const FACTOR_MAX: u64 = 4;
 const ROUNDS: usize = 16;
 
 /// The number of allocations and their bytes, for each type of record.
@@ -26,7 +25,6 @@ fn allocations_beside(size: i32) -> BTreeMap<&'static str, [u64; 2]> {
     by_type
 }
 
-// Beside 100,000 ACLs, one more held the caller for 17 ms.
 #[test]
 fn a_record_beside_100_000_of_its_kind_costs_at_most_four_times_as_much_as_beside_1_000() {
     let (small, large) = (allocations_beside(1_000), allocations_beside(100_000));

@@ -25,15 +25,16 @@ pub(crate) fn details(name: &str) -> PathBuf {
     beside_program().join(format!("instructions-{}.callgrind", name.replace(' ', "-")))
 }
 
-/// Number of instructions of this work.
+/// Number of instructions of each counted step of this work.
 ///
 /// # Panics
 /// If the work fails, or callgrind does.
-pub(crate) fn instructions(name: &str) -> u64 {
+pub(crate) fn instructions(name: &str) -> Vec<u64> {
     let details = details(name);
     let program = must(std::env::current_exe(), "this program".as_ref());
     let output = Command::new("valgrind")
         .args(["--tool=callgrind", "--toggle-collect=*::counted*"])
+        .args(["--dump-after=instructions::work::counted", "--combine-dumps=yes"])
         .arg(format!("--callgrind-out-file={}", details.display()))
         .arg(&program)
         .args([RUN, name])
@@ -43,7 +44,8 @@ pub(crate) fn instructions(name: &str) -> u64 {
     let output = must(output, "valgrind".as_ref());
     assert!(output.status.success(), "{name}: {}", String::from_utf8_lossy(&output.stderr));
     let text = must(std::fs::read_to_string(&details), &details);
-    let total = text.lines().find_map(|line| line.strip_prefix("totals: ")?.parse().ok()).unwrap_or(0);
-    assert!(total > 0, "{name}: callgrind counted nothing; see {}", details.display());
-    total
+    let totals = text.lines().filter_map(|line| line.strip_prefix("totals: ")?.parse().ok());
+    let steps = Vec::from_iter(totals.filter(|total| *total > 0));
+    assert!(!steps.is_empty(), "{name}: callgrind counted nothing; see {}", details.display());
+    steps
 }

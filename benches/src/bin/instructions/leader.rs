@@ -1,6 +1,6 @@
 //! The work of an only voter, from `Leadership::append` until its loader has the records.
 
-use crate::work::{count, nothing};
+use crate::work::{count, counted, nothing};
 use kraftlog_benches::crowd::Crowd;
 use kraftlog_benches::one_thread::OnlyVoter;
 use kraftlog_benches::quorum::{Load, Mix};
@@ -36,8 +36,11 @@ pub(crate) fn commit_and_load(mix: Mix, shape: Shape) {
 
 pub(crate) fn each_type_beside(size: i32) {
     let mut crowd = Crowd::new(size);
-    let mut inputs = [crowd.next_records(), crowd.next_records()].into_iter();
+    for value in crowd.next_records().iter() {
+        crowd.commit_and_load(value);
+    }
 
-    let next_input = || inputs.next().expect("the work runs twice");
-    count(next_input, |records| records.iter().for_each(|value| _ = crowd.commit_and_load(value)));
+    for value in crowd.next_records().iter() {
+        counted(&mut || _ = crowd.commit_and_load(value));
+    }
 }

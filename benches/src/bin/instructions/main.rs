@@ -16,8 +16,9 @@ mod leader;
 mod work;
 
 use baseline::Baseline;
+use kraftlog_benches::crowd;
 use std::process::ExitCode;
-use work::WORKS;
+use work::{SIZES, WORKS};
 
 /// How much a count may be above the baseline.
 const PERCENT_MAX: f64 = 10.0;
@@ -30,7 +31,8 @@ fn main() -> ExitCode {
         ["--may-skip"] => compare_or(ExitCode::SUCCESS),
         ["--save"] => save(),
         [callgrind::RUN, name] => {
-            let (_, work) = WORKS.iter().find(|(known, _)| *known == name).expect("a known name");
+            let (_, work) =
+                WORKS.iter().chain(&SIZES).find(|(known, _)| *known == name).expect("a known name");
             work();
             ExitCode::SUCCESS
         }
@@ -50,7 +52,7 @@ fn compare_or(not_run: ExitCode) -> ExitCode {
     let baseline = Baseline::read();
     let (mut higher, mut lower) = (0, 0);
     for (name, _) in WORKS {
-        let now = callgrind::instructions(name);
+        let now: u64 = callgrind::instructions(name).iter().sum();
         let Some(before) = baseline.count(name) else {
             println!("{name}: {} instructions, and no baseline", grouped(now));
             higher += 1;
@@ -70,7 +72,26 @@ fn compare_or(not_run: ExitCode) -> ExitCode {
         }
         println!("If the new counts are intended, save them: {SAVE}");
     }
-    if higher > 0 { ExitCode::FAILURE } else { ExitCode::SUCCESS }
+
+    let is_level = compare_sizes();
+    if higher == 0 && is_level { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+}
+
+/// False if a type of record costs too much in a large cluster.
+fn compare_sizes() -> bool {
+    let [small, large] = SIZES.map(|(name, _)| callgrind::instructions(name));
+    let types = crowd::type_names();
+    assert_eq!([small.len(), large.len()], [types.len(); 2], "each record is counted alone");
+
+    let mut is_level = true;
+    for (name, (small, large)) in types.into_iter().zip(small.into_iter().zip(large)) {
+        println!("{name}: {} instructions beside 1,000, {} beside 100,000", grouped(small), grouped(large));
+        if large > crowd::FACTOR_MAX * small {
+            println!("  more than {} times as many", crowd::FACTOR_MAX);
+            is_level = false;
+        }
+    }
+    is_level
 }
 
 /// Replaces the baseline.
@@ -80,7 +101,7 @@ fn save() -> ExitCode {
         return ExitCode::FAILURE;
     }
     let counts = WORKS.into_iter().map(|(name, _)| {
-        let now = callgrind::instructions(name);
+        let now: u64 = callgrind::instructions(name).iter().sum();
         println!("{name}: {} instructions", grouped(now));
         (name.to_owned(), now)
     });

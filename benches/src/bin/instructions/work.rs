@@ -26,7 +26,7 @@ const APPENDS: usize = 100;
 pub(crate) type Work = fn();
 
 /// What is counted, with the name in reports and in the baseline.
-pub(crate) const WORKS: [(&str, Work); 16] = [
+pub(crate) const WORKS: [(&str, Work); 14] = [
     ("decode the records of a snapshot batch", decode),
     ("iterate over the records of a batch", iterate),
     ("check the records of a batch", check),
@@ -41,6 +41,10 @@ pub(crate) const WORKS: [(&str, Work); 16] = [
     ("commit and load a batch of 1000 changes", || commit_and_load(Mix::Plain, BATCH)),
     ("commit and load 100 mixed records one after the other", || commit_and_load(Mix::Mixed, EACH)),
     ("commit and load a batch of 1000 mixed records", || commit_and_load(Mix::Mixed, BATCH)),
+];
+
+/// These are compared with each other, record by record.
+pub(crate) const SIZES: [(&str, Work); 2] = [
     ("commit and load a record of each type beside 1000", || each_type_beside(1_000)),
     ("commit and load a record of each type beside 100000", || each_type_beside(100_000)),
 ];
@@ -54,7 +58,7 @@ pub(crate) fn count<I>(mut prepare: impl FnMut() -> I, mut work: impl FnMut(I)) 
 
 /// The name of this function is an argument of callgrind. It must stay a function of its own, and return after the work.
 #[inline(never)]
-fn counted(work: &mut dyn FnMut()) {
+pub(crate) fn counted(work: &mut dyn FnMut()) {
     work();
     black_box(());
 }
