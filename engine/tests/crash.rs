@@ -105,6 +105,7 @@ const QUORUM_EVENTS: &[&str] = &[
     "one-way links for ever",
     "start without quorum-state",
     "append acknowledged",
+    "append in a shared batch acknowledged",
     "outcome unknown",
     "truncation",
     "voter added",

@@ -4,9 +4,10 @@ use super::node::{Node, Task};
 use super::records::{self, Value};
 use super::setup::{self, BATCH_RECORDS_MAX};
 use super::world::Acknowledged;
+use futures_util::FutureExt;
 use kraftlog::ErrorKind::{LeadershipEnded, Refused, Retry};
 use kraftlog::quorum::{Commit, Leadership};
-use kraftlog::{Epoch, Leader, Offset, ReplicaKey};
+use kraftlog::{Epoch, Isolation, Leader, Offset, ReplicaKey};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -44,7 +45,9 @@ async fn serve_clients(node: &Rc<Node>, leadership: &Leadership) -> Option<()> {
         } else if node.chance(4) && node.world.setup.changes_voters {
             node.spawn(Task::Lead, async move |node| change_voters(node, &clone).await);
         } else {
-            append(node, leadership)?;
+            // Appends that wait together can share a batch.
+            let count = if node.chance(4) { 2 } else { 1 };
+            (0..count).try_for_each(|_| append(node, leadership))?;
         }
 
         if node.suffers("resignation", 120) {
@@ -82,11 +85,21 @@ fn append(node: &Rc<Node>, leadership: &Leadership) -> Option<()> {
     node.spawn(Task::Lead, async move |node| {
         if let Some(end) = wait_for(node, epoch, &commit, &values).await {
             node.event("append acknowledged", end);
+            if is_inside_batch(node, end) {
+                node.event("append in a shared batch acknowledged", end);
+            }
+
             let leader = Leader { node: node.id, epoch };
             node.world.acknowledged.set(Some(Acknowledged { called_ms, leader, end }));
         }
     });
     Some(())
+}
+
+/// False also if the batch is not in memory.
+fn is_inside_batch(node: &Node, end: Offset) -> bool {
+    let read = node.member.unchecked_log().read(end - 1, Isolation::Committed, 1).now_or_never();
+    matches!(read, Some(Ok(batch)) if batch.next > end)
 }
 
 /// Upgrades a static quorum. In a dynamic one, it adds an observer that has fetched, or moves or removes any
