@@ -36,7 +36,7 @@ pub enum Refused {
 impl Editor {
     /// Continues after a complete image.
     pub fn new(image: Image) -> Editor {
-        assert_eq!(image.incomplete, None, "each conflict counts");
+        assert_eq!(image.incomplete, None, "an editor needs a complete image");
         Editor { image, topics: TopicEditor::default() }
     }
 

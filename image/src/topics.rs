@@ -72,7 +72,7 @@ impl Topics {
         partitions: impl Iterator<Item = (Uuid, i32)>,
     ) -> [Option<&Arc<Topic>>; WINDOW] {
         let (mut topic_ids, mut ids, mut count) = ([Uuid::ZERO; WINDOW], [0; WINDOW], 0);
-        for partition in partitions {
+        for partition in partitions.take(WINDOW) {
             (topic_ids[count], ids[count]) = partition;
             count += 1;
         }

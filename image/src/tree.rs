@@ -316,7 +316,8 @@ fn partition_point<K, V>(entries: &[(K, V)], is_before: impl Fn(&K) -> bool) -> 
     }
 }
 
-/// Reads each cache line, which is larger than two entries. A fixed number of steps needs no branch.
+/// Reads each cache line, which is larger than two entries with a `Uuid`.
+/// A fixed number of steps needs no branch.
 fn touch_entries<K, T>(entries: &[(K, Arc<T>)]) -> usize {
     let address = |at: usize| Arc::as_ptr(&entries[at.min(entries.len() - 1)].1).addr();
     (0..WIDTH / 2).fold(0, |all, pair| all ^ address(2 * pair))

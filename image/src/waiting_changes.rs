@@ -72,7 +72,7 @@ impl WaitingChanges {
             if window.len() > 1 {
                 touch_all(window, |change| touch_bytes(bytes_of(change)));
                 let found = topics.touch(window.iter().map(|change| (change.topic_id, change.partition_id)));
-                // The copy of a topic counts a reference to its name.
+                // A clone of a topic increments the reference count of its name.
                 touch_all(found.into_iter().flatten(), |topic| Arc::strong_count(&topic.name));
             }
             for of_topic in window.chunk_by(|one, next| one.topic_id == next.topic_id) {

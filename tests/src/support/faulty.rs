@@ -20,7 +20,7 @@ pub struct Faults {
     pub sync_fails: AtomicBool,
     /// The first step for which this is true has an unknown outcome, as in a ring that stops.
     pub loses_outcome: Mutex<Option<StepFilter>>,
-    /// The files say that they prefer one step for write and sync, as with a ring.
+    /// The files say that they prefer one step for write and sync, as real ones do in prepared space.
     pub prefers_one_step: AtomicBool,
     /// The next append waits for this before it writes.
     pub before_append: Mutex<Option<BoxFuture<'static, ()>>>,

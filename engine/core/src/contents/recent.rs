@@ -3,6 +3,7 @@
 //! Invariants: batches follow each other without a gap; `bytes` is the size of all buffers that the cache keeps
 //! alive, not only of the batches in it. Complete buffers are dropped, the oldest first, when the limit is reached.
 //! A small append has its buffer in a shared block (`lane/shared/small_batches.rs`), whose unused end does not count.
+//! Nor does the last answer, which has at most 32 KiB.
 
 use crate::values::ids::Offset;
 use crate::values::outcome::read::Fetched;
@@ -12,7 +13,7 @@ use std::collections::VecDeque;
 use std::ops::Range;
 
 /// A larger answer is not copied under the lock of the log, and not kept.
-const SHARED_BYTES_MAX: usize = 32 << 10;
+const KEPT_ANSWER_BYTES_MAX: usize = 32 << 10;
 
 /// One checked batch of the log.
 #[derive(Debug, Clone)]
@@ -30,8 +31,8 @@ pub(crate) struct RecentBatches {
     batches: VecDeque<RecentBatch>,
     bytes: usize,
     bytes_max: usize,
-    /// The last answer with several small batches. It does not count in `bytes`.
-    shared: Fetched,
+    /// The last one that had several small batches. A truncation must clear it with them.
+    last_answer: Fetched,
 }
 
 impl RecentBatches {
@@ -40,7 +41,7 @@ impl RecentBatches {
             batches: VecDeque::new(),
             bytes: 0,
             bytes_max,
-            shared: Fetched::nothing(Offset::ZERO),
+            last_answer: Fetched::nothing(Offset::ZERO),
         }
     }
 
@@ -78,7 +79,8 @@ impl RecentBatches {
     /// Complete batches from the one that contains `from`, at most `bytes_max` bytes but at least one batch, none
     /// that ends above `limit`. `None` if the cache does not reach back to `from`.
     ///
-    /// Small batches come as one piece.
+    /// Small batches come as one piece, which is kept for the next reader. The caller calls [`concat()`] for the
+    /// others, outside of its lock.
     pub(crate) fn read(&mut self, from: Offset, limit: Offset, bytes_max: usize) -> Option<Vec<Fetched>> {
         if self.batches.front()?.base > from || self.batches.back()?.next <= from {
             return None;
@@ -93,19 +95,19 @@ impl RecentBatches {
             (end, bytes) = (end + 1, bytes + batch.bytes.len());
         }
 
-        if end - first > 1 && bytes <= SHARED_BYTES_MAX {
-            return Some(vec![self.share(first..end, bytes)]);
+        if end - first > 1 && bytes <= KEPT_ANSWER_BYTES_MAX {
+            return Some(vec![self.one_piece(first..end, bytes)]);
         }
         Some(self.pieces(first..end))
     }
 
     /// Followers at the log end ask for the same batches, or for the last ones of them. So they get one buffer.
-    fn share(&mut self, indexes: Range<usize>, bytes: usize) -> Fetched {
+    fn one_piece(&mut self, indexes: Range<usize>, bytes: usize) -> Fetched {
         let (start, next) = (self.batches[indexes.start].base, self.batches[indexes.end - 1].next);
-        if self.shared.next != next || self.shared.start > start {
-            self.shared = join(start, self.pieces(indexes));
+        if self.last_answer.next != next || self.last_answer.start > start {
+            self.last_answer = concat(start, self.pieces(indexes));
         }
-        Fetched { start, next, bytes: self.shared.bytes.slice(self.shared.bytes.len() - bytes..) }
+        Fetched { start, next, bytes: self.last_answer.bytes.slice(self.last_answer.bytes.len() - bytes..) }
     }
 
     fn pieces(&self, indexes: Range<usize>) -> Vec<Fetched> {
@@ -116,7 +118,7 @@ impl RecentBatches {
 }
 
 /// One piece is returned as it is; several are copied into one buffer.
-pub(crate) fn join(from: Offset, mut pieces: Vec<Fetched>) -> Fetched {
+pub(crate) fn concat(from: Offset, mut pieces: Vec<Fetched>) -> Fetched {
     let [first, .., last] = &pieces[..] else { return pieces.pop().unwrap_or(Fetched::nothing(from)) };
 
     let mut bytes = BytesMut::with_capacity(pieces.iter().map(|piece| piece.bytes.len()).sum());
@@ -149,7 +151,7 @@ mod tests {
 
     fn read(cache: &mut RecentBatches, offsets: Range<i64>, bytes_max: usize) -> Fetched {
         let from = Offset(offsets.start);
-        join(from, cache.read(from, Offset(offsets.end), bytes_max).expect("cached"))
+        concat(from, cache.read(from, Offset(offsets.end), bytes_max).expect("cached"))
     }
 
     #[test]

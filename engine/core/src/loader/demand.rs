@@ -11,7 +11,9 @@ use std::collections::VecDeque;
 use std::pin::pin;
 use std::time::Duration;
 
-const REST_FOR_WORK: u32 = 32;
+/// After a single small commit, the rest takes about a millisecond.
+const REST_TO_WORK_RATIO: u32 = 32;
+/// The documentation of `Loader::image` promises this.
 const REST_MAX: Duration = Duration::from_millis(100);
 
 /// Whether somebody has asked for an image since the last rest.
@@ -29,7 +31,7 @@ impl Demand {
 
     pub(super) async fn rest(&self, rt: &dyn Rt, worked: Duration) {
         if !worked.is_zero() {
-            let time = async { rt.sleep(worked.saturating_mul(REST_FOR_WORK).min(REST_MAX)).await };
+            let time = async { rt.sleep(worked.saturating_mul(REST_TO_WORK_RATIO).min(REST_MAX)).await };
             select(pin!(self.0.take(&mut VecDeque::new())), pin!(time)).await;
         }
     }

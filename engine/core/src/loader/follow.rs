@@ -101,17 +101,27 @@ impl LoaderLane {
             }
             state.make_image().inspect_err(|error| self.keep_records(error, replay.next_offset()))?;
             self.with_retries(async || self.store_cluster_id(&state).await).await?;
-            self.publish(&state);
+
+            // After a batch, the replay is sure to have another step, which ends `may_rest`.
+            let busy_since = working_since.take().filter(|_| of_log.is_some());
+            self.publish(&state, busy_since.is_some());
             snapshots::begin_if_due(&self.log, &self.published);
 
             // Earlier images have left free memory in the heaps of many threads. The last one was dropped only by `publish`.
             if std::mem::take(&mut state.needs_trim) {
                 heap::trim();
             }
-            if let Some(since) = working_since.take() {
-                self.demand.rest(&**rt, rt.monotonic().saturating_sub(since)).await;
+            if let Some(since) = busy_since {
+                self.rest(rt.monotonic().saturating_sub(since)).await;
             }
         }
+    }
+
+    /// Between two transactions, there may be only a moment for a snapshot. An image that lags would miss each
+    /// of these moments, so the loader does not rest while a snapshot waits for one.
+    async fn rest(&self, worked: Duration) {
+        let is_needed = self.published.wait(|published| published.has_met_transaction().then_some(()));
+        select(pin!(self.demand.rest(&**self.log.rt(), worked)), pin!(is_needed)).await;
     }
 
     /// Reads the log a second time, because a conflict discards all batches since the last image.
@@ -130,7 +140,7 @@ impl LoaderLane {
         state.make_image()?;
         if state.replayed.end() > published {
             self.store_cluster_id(&state).await?;
-            self.publish(&state);
+            self.publish(&state, false);
         }
         Ok(())
     }
@@ -202,12 +212,13 @@ impl LoaderLane {
         Err(self.fence_after_panic().unwrap_or_else(|| LoadError::ClusterId(Arc::new(cause))))
     }
 
-    fn publish(&self, state: &State) {
+    fn publish(&self, state: &State, may_rest: bool) {
         let end = snapshots::id_of(state.image()).end_offset;
         let voters =
             self.log.shared().contents.with(|contents| contents.control().voters_before(end).cloned());
         let old = self.published.change(|published| {
             published.voters = voters.map(Arc::new);
+            published.may_rest = may_rest;
             let (old, new) = (published.replayed.end(), state.replayed.end());
             assert!(old <= new, "the loader went back from offset {old} to {new}");
             (published.replayed, published.loaded_snapshot) = (state.replayed.clone(), state.snapshot);

@@ -135,6 +135,7 @@ impl Loader {
     /// [`LoadError::Image`] or [`LoadError::Snapshot`], also if the next batch begins a transaction, and if the log has a newer
     /// snapshot. The loader continues after these. If it has stopped, its reason.
     pub async fn write_snapshot(&self) -> Result<Frozen, LoadError> {
+        self.end_rest().await;
         loop {
             let Published { image, written, .. } =
                 self.wait(|published| !published.is_writing && published.ended.is_none()).await?;
@@ -161,6 +162,8 @@ impl Loader {
     /// Waits for a snapshot that is due or being written, which a close of the log would discard. A program that runs only for a short time
     /// calls this before its end. [`snapshot_failure`](Loader::snapshot_failure) has the result.
     pub async fn finish_snapshots(&self) {
+        self.end_rest().await;
+
         // None begins while that of an older image is being written.
         let _ = self.wait(|published| !published.is_writing).await;
         snapshots::begin_if_due(&self.log, &self.published);
@@ -193,6 +196,12 @@ impl Loader {
     /// The offset at which the loader has caught up.
     fn goal(&self) -> Option<Offset> {
         self.log.shared().contents.with(|contents| contents.first_high_watermark)
+    }
+
+    /// Waits for the records that were committed while the loader rested, unless it has stopped.
+    async fn end_rest(&self) {
+        let seen = self.published.with(|published| published.replayed.end());
+        let _ = self.wait(|published| !published.may_rest || published.replayed.end() > seen).await;
     }
 
     async fn wait(&self, is_ready: impl Fn(&Published) -> bool) -> Result<Published, LoadError> {

@@ -25,7 +25,7 @@
 //!
 //! A leader decides on records that are not committed yet. After [`activate`](crate::MetadataLog::activate), it waits for the
 //! image at the log end, makes a [`Replayer`](crate::image::Replayer) of it, and applies each record that it appends. It drops that
-//! replayer when it resigns. A [`Leadership`](crate::quorum::Leadership) does so.
+//! replayer when it resigns. A [`Leadership`](crate::quorum::Leadership) keeps such an image for you.
 //!
 //! If space, file handles, or threads are short, the loader tries again each second. After a disk error in a snapshot, it waits at
 //! least a minute before the next one.

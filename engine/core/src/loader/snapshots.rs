@@ -28,13 +28,14 @@ const CHUNK_BYTES_MAX: usize = 128 << 10;
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(60);
 
 pub(super) fn begin_if_due(log: &MetadataLog, published: &Arc<Observed<Published>>) {
-    let Published { image, replayed, written, begin_batch, .. } = published.view();
-    let is_paused = match written {
-        // This ends with the transaction.
-        Some((_, Err(LoadError::Snapshot(SnapshotWriteError::InsideTransaction { .. })))) => false,
-        Some((at, Err(_))) => log.rt().monotonic() < at + PAUSE_AFTER_FAILURE,
+    let seen = published.view();
+    let is_paused = match seen.written {
+        // A transaction ends by itself.
+        Some((at, Err(_))) if !seen.has_met_transaction() => log.rt().monotonic() < at + PAUSE_AFTER_FAILURE,
         _ => false,
     };
+
+    let Published { image, replayed, begin_batch, .. } = seen;
     if image.metadata_version().is_some()
         && replayed.open_transaction().is_none()
         && (log.snapshot_due().is_some() || is_end_of_newest(log, begin_batch))

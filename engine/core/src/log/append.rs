@@ -280,7 +280,7 @@ impl MetadataLog {
         })
     }
 
-    pub(crate) fn queue_as_leader<E: From<AppendError>>(
+    fn queue_as_leader<E: From<AppendError>>(
         &self,
         share: Share,
         leader: AsLeader,

@@ -4,7 +4,7 @@
 //! returned that ends above the limit: the high watermark for committed reads, the log end for uncommitted ones, and the
 //! durable end for both when the log is fenced.
 
-use crate::contents::recent::join;
+use crate::contents::recent::concat;
 use crate::lane::shared::ops::{LogOp, ReadOp};
 use crate::log::handle::MetadataLog;
 use crate::metrics::Metrics;
@@ -54,7 +54,7 @@ impl MetadataLog {
         }
         if let Some(batches) = recent {
             Metrics::add(&shared.metrics.reads_from_memory, 1);
-            return Ok(join(from, batches));
+            return Ok(concat(from, batches));
         }
         let called = shared.rt.monotonic();
         let (answer, read) = oneshot();

@@ -30,7 +30,8 @@ macro_rules! require {
 }
 
 /// Each registered node must support this level, which is above 0. As in Kafka, a registration without the
-/// feature supports only level 0. That of the leader may be from an older build, so it does not count.
+/// feature supports only level 0. The leader's own registration may be from an older build, so it is
+/// ignored.
 pub(super) fn check_support(
     image: &Image,
     leader: NodeId,
@@ -161,7 +162,7 @@ fn check_log_dirs(image: &Image, owners: &Owners, broker_id: i32, log_dirs: Arra
     let mut own = BTreeSet::new();
     for directory in log_dirs {
         require!(own.insert(directory), "log_dirs has directory {directory} twice");
-        if let Some(other) = owners.of_directory(image, directory).find(|owner| *owner != broker_id) {
+        if let Some(other) = owners.brokers_with(image, directory).find(|owner| *owner != broker_id) {
             return Err(format!("directory {directory} belongs to broker {other}"));
         }
     }
@@ -191,7 +192,7 @@ fn check_acl(image: &Image, owners: &Owners, record: &AccessControlEntryRecord<'
     check_principal("the principal", record.principal)?;
 
     require!(image.acls().get(&record.id).is_none(), "an ACL with id {} exists", record.id);
-    owners.of_acl(image, record).map_or(Ok(()), |id| Err(format!("an equal ACL exists, with id {id}")))
+    owners.equal_acl(image, record).map_or(Ok(()), |id| Err(format!("an equal ACL exists, with id {id}")))
 }
 
 fn check_principal(field: &str, principal: &str) -> Verdict {

@@ -61,7 +61,7 @@ impl Draft {
     pub(super) fn append(&mut self, term: &Term, mut records: Encoded) -> Result<Offset, EngineError> {
         // Another append can change the version while the caller encodes.
         if records.version() != self.version() {
-            records = Encoded::again(self.version(), records.values())?;
+            records = Encoded::reencode(self.version(), records.values())?;
         }
         self.queue(term, &records, controller_rules::check)
     }
@@ -74,7 +74,7 @@ impl Draft {
         cluster_id: &str,
     ) -> Result<Offset, EngineError> {
         let values = metadata_version_upgrade(&self.replayed, to, Some(cluster_id))?;
-        let records = Encoded::again(self.version(), values.iter().map(Vec::as_slice))?;
+        let records = Encoded::reencode(self.version(), values.iter().map(Vec::as_slice))?;
         self.queue(term, &records, |_: &Image, _: &Owners, _: &MetadataRecord<'_>| Ok(()))
     }
 
@@ -87,12 +87,12 @@ impl Draft {
         let now_ms = term.log.now_ms();
         let batches = records.pack(term, now_ms).or_else(|error| {
             // The rules explain a record better than the log does.
-            self.try_on_copy(records, &rules).and(Err(error))
+            self.check_on_copy(records, &rules).and(Err(error))
         })?;
         let bytes = batches.iter().map(|batch| batch.bytes.len()).sum();
         let mut share = term.log.take_share(bytes).inspect_err(|_| self.full_queue_end = self.end())?;
 
-        // This is the last step that can refuse.
+        // This is the last step that can refuse. The image changes here, so a later failure ends the term.
         let applied = apply(&mut self.editor, &mut self.owners, records, &rules);
         self.owners.settle(self.editor.image());
         applied?;
@@ -122,7 +122,7 @@ impl Draft {
     }
 
     #[cold]
-    fn try_on_copy(&mut self, records: &Encoded, rules: impl Rules) -> Result<(), EngineError> {
+    fn check_on_copy(&mut self, records: &Encoded, rules: impl Rules) -> Result<(), EngineError> {
         let applied = apply(&mut Editor::new(self.image().clone()), &mut self.owners, records, rules);
         self.owners.settle(self.editor.image());
         applied
@@ -155,7 +155,7 @@ fn apply(
     rules: impl Rules,
 ) -> Result<(), EngineError> {
     let applied = editor.apply(records.values(), |image, record| {
-        rules(image, owners, record).map(|()| owners.expect(image, record))
+        rules(image, owners, record).map(|()| owners.note(image, record))
     });
     Ok(applied.map_err(explain)?)
 }

@@ -35,7 +35,7 @@ impl Encoded {
     }
 
     /// As [`new`](Encoded::new), for records that are encoded already.
-    pub(super) fn again<'a>(
+    pub(super) fn reencode<'a>(
         version: MetadataVersion,
         values: impl Iterator<Item = &'a [u8]>,
     ) -> Result<Encoded, EngineError> {
@@ -92,6 +92,7 @@ impl Encoded {
         record.encode(record_version, &mut self.bytes)?;
         self.ends.push(self.bytes.len());
 
+        // The draft judges the new version later, under its lock.
         if let MetadataRecord::FeatureLevel(feature) = record
             && feature.name == METADATA_VERSION
         {

@@ -30,7 +30,7 @@ impl Leadership {
     ///
     /// # Errors
     /// `Retry` if a voter is silent, is new, has not caught up, or has no cluster id. A registered broker or
-    /// controller does not support the version. These refusals change nothing.
+    /// another controller does not support the version. These refusals change nothing.
     ///
     /// # Cancel safety
     /// Dropping the future changes nothing.

@@ -21,7 +21,10 @@ use std::cmp::Reverse;
 use std::fmt;
 use std::pin::pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicU32, Ordering};
+
+/// A turn makes a commit lose a `select` that it would win, so it is rare.
+const READY_COMMITS_PER_TURN: u32 = 8;
 
 /// The right to append in one epoch. Get it from [`Member::wait_for_leadership`]. Clones share it.
 ///
@@ -41,12 +44,12 @@ pub struct Leadership {
 }
 
 /// Records that are queued. Dropping it does not take them back.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 #[must_use = "the records can still be lost; wait for `committed` before you answer a client"]
 pub struct Commit {
     term: Term,
     end: Offset,
-    was_awaited: AtomicBool,
+    ready_commits: Arc<AtomicU32>,
 }
 
 impl Member {
@@ -136,6 +139,9 @@ impl Leadership {
     ///
     /// The result never changes. Drop it before you append: while it exists, appends copy what they change.
     ///
+    /// Its end can come to lie inside a shared batch, whatever its provenance says. For a snapshot, use the
+    /// [loader](Member::loader).
+    ///
     /// # Errors
     /// The leadership is not [active](Leadership::activate), or over.
     pub fn image(&self) -> Result<Image, EngineError> {
@@ -147,8 +153,8 @@ impl Leadership {
     /// Each gets the version that Kafka writes at the cluster's metadata.version.
     ///
     /// Nothing is durable on return. You need not wait for one [`Commit`] before the next append; appends that wait together share a sync,
-    /// and small ones a batch. So an append can end inside a batch, and a loader or a subscription can pass its
-    /// end without stopping there.
+    /// and small ones a batch. So an append can end inside a batch, and a loader or a subscription may report
+    /// only a later offset.
     ///
     /// # Errors
     /// A record does not fit the [`image`](Leadership::image), such as a second topic with one name; a Kafka controller could not
@@ -257,7 +263,7 @@ impl Leadership {
     }
 
     pub(super) fn commit_of(&self, end: Offset) -> Commit {
-        Commit { term: self.term().clone(), end, was_awaited: AtomicBool::new(false) }
+        Commit { term: self.term().clone(), end, ready_commits: Arc::clone(&self.inner.ready_commits) }
     }
 
     /// No other call of this leadership appends meanwhile.
@@ -334,8 +340,8 @@ impl Commit {
     /// Waits until the records are committed, and returns the offset after the last one. From then on, each later leader has them. The loader
     /// shows them after its [`wait_for`](crate::loader::Loader::wait_for).
     ///
-    /// The first wait lets your other tasks run, also if the records are committed already. So a loop of appends
-    /// cannot starve its runtime. `now_or_never` has the result at once.
+    /// Of the waits for records that are committed already, every eighth one first lets your other tasks run. So
+    /// a loop of appends cannot starve its runtime. `now_or_never` always has such a result at once.
     ///
     /// # Errors
     /// The leadership has ended first, or the log is closed or fenced. **The outcome is unknown**: the next leader may commit the records or
@@ -344,18 +350,12 @@ impl Commit {
     /// # Cancel safety
     /// Dropping the future loses nothing; call it again.
     pub async fn committed(&self) -> Result<Offset, EngineError> {
-        let is_first = !self.was_awaited.swap(true, Ordering::Relaxed);
-        let committed = pin!(self.term.committed(self.end));
-
-        let outcome = if is_first { with_a_turn(committed).await } else { committed.await };
-        outcome.map(|()| self.end)
-    }
-}
-
-impl Clone for Commit {
-    fn clone(&self) -> Commit {
-        let was_awaited = AtomicBool::new(self.was_awaited.load(Ordering::Relaxed));
-        Commit { term: self.term.clone(), end: self.end, was_awaited }
+        // Without a leadership, a loop of appends ends by itself.
+        let is_turn_due = || {
+            let count = self.ready_commits.fetch_add(1, Ordering::Relaxed).wrapping_add(1);
+            count.is_multiple_of(READY_COMMITS_PER_TURN) && self.term.check().is_ok()
+        };
+        with_a_turn(pin!(self.term.committed(self.end)), is_turn_due).await.map(|()| self.end)
     }
 }
 

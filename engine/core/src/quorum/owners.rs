@@ -1,5 +1,7 @@
 //! Finds the ACL with a content, and the broker with a directory, without reading all of them.
 //!
+//! A claim is a pair: the hash of an ACL and its id, or a directory and its broker.
+//!
 //! Invariant: the index has each claim of the image. During an append, it also has claims that the append has
 //! given up or may not get, so each answer is checked in the image. A refused append thus needs no undo.
 
@@ -45,12 +47,12 @@ impl Owners {
     }
 
     /// The id of an ACL that is equal to this one.
-    pub(super) fn of_acl(&self, image: &Image, record: &AccessControlEntryRecord<'_>) -> Option<Uuid> {
+    pub(super) fn equal_acl(&self, image: &Image, record: &AccessControlEntryRecord<'_>) -> Option<Uuid> {
         let mut ids = self.acls.owners_from(self.hasher.hash_one(content!(record)), Uuid::ZERO);
         ids.find(|id| image.acls().get(id).is_some_and(|acl| content!(acl) == content!(record)))
     }
 
-    pub(super) fn of_directory(&self, image: &Image, directory: Uuid) -> impl Iterator<Item = i32> {
+    pub(super) fn brokers_with(&self, image: &Image, directory: Uuid) -> impl Iterator<Item = i32> {
         self.directories
             .owners_from(directory, i32::MIN)
             .filter(move |id| has_directory(image, directory, *id))
@@ -58,7 +60,7 @@ impl Owners {
 
     /// To be called before the record is applied to `image`.
     #[inline]
-    pub(super) fn expect(&mut self, image: &Image, record: &MetadataRecord<'_>) {
+    pub(super) fn note(&mut self, image: &Image, record: &MetadataRecord<'_>) {
         use MetadataRecord as R;
         match record {
             R::AccessControlEntry(acl) => self.acls.add_unsure((self.hasher.hash_one(content!(acl)), acl.id)),
@@ -67,11 +69,11 @@ impl Owners {
                     self.acls.add_unsure((hash(&self.hasher, acl), removal.id));
                 }
             }
-            R::RegisterBroker(broker) => self.expect_directories(image, broker.broker_id, broker.log_dirs),
+            R::RegisterBroker(broker) => self.note_directories(image, broker.broker_id, broker.log_dirs),
             R::BrokerRegistrationChange(change) => {
-                self.expect_directories(image, change.broker_id, change.log_dirs);
+                self.note_directories(image, change.broker_id, change.log_dirs);
             }
-            R::UnregisterBroker(broker) => self.expect_directories(image, broker.broker_id, []),
+            R::UnregisterBroker(broker) => self.note_directories(image, broker.broker_id, []),
             _ => {}
         }
     }
@@ -82,7 +84,7 @@ impl Owners {
         self.directories.settle(|directory, id| has_directory(image, directory, id));
     }
 
-    fn expect_directories(&mut self, image: &Image, id: i32, new: impl IntoIterator<Item = Uuid>) {
+    fn note_directories(&mut self, image: &Image, id: i32, new: impl IntoIterator<Item = Uuid>) {
         let old = image.brokers().get(&id).into_iter().flat_map(claims_of);
         for claim in old.chain(new.into_iter().map(|directory| (directory, id))) {
             self.directories.add_unsure(claim);
@@ -119,4 +121,33 @@ fn claims_of(broker: &Broker) -> impl Iterator<Item = (Uuid, i32)> {
 
 fn has_directory(image: &Image, directory: Uuid, id: i32) -> bool {
     image.brokers().get(&id).is_some_and(|broker| broker.log_dirs.contains(&directory))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use kraftlog_codecs::metadata::RemoveAccessControlEntryRecord;
+    use kraftlog_image::Replayer;
+
+    #[test]
+    fn a_removed_acl_and_a_refused_one_leave_no_claim() {
+        let (mut owners, mut replayer) = (Owners::default(), Replayer::default());
+        let [kept, refused] = [1, 2].map(|number| Uuid::from_halves(1, number));
+        let acl = |id| MetadataRecord::from(AccessControlEntryRecord { id, ..Default::default() });
+        let removal = RemoveAccessControlEntryRecord { id: kept, ..Default::default() }.into();
+
+        for (record, is_applied, claims) in
+            [(acl(kept), true, 1), (acl(refused), false, 1), (removal, true, 0)]
+        {
+            owners.note(replayer.image(), &record);
+            if is_applied {
+                let mut value = Vec::new();
+                record.encode(0, &mut value).unwrap();
+                replayer.apply_record(replayer.next_offset(), &value).unwrap();
+            }
+
+            owners.settle(replayer.image());
+            assert_eq!(owners.acls.all.len(), claims);
+        }
+    }
 }

@@ -159,7 +159,7 @@ impl Share {
     }
 
     /// Takes over the bytes of another share of this budget.
-    pub(crate) fn join(&mut self, mut other: Share) {
+    pub(crate) fn absorb(&mut self, mut other: Share) {
         self.bytes += std::mem::take(&mut other.bytes);
     }
 

@@ -3,7 +3,7 @@
 use futures_util::task::noop_waker_ref;
 use std::future::poll_fn;
 use std::pin::Pin;
-use std::task::{Poll, Waker};
+use std::task::Poll;
 
 /// Is pending once. A loop whose other futures are always ready would otherwise keep its thread for ever.
 pub(crate) async fn let_others_run() {
@@ -18,26 +18,25 @@ pub(crate) async fn let_others_run() {
     .await;
 }
 
-/// Awaits `work`, and is pending at least once. That costs nothing if `work` has to wait anyway.
+/// Awaits `work`. If that is ready at once and `is_due` agrees, the other tasks run before the result is there.
 ///
-/// A caller without a real waker, such as `now_or_never`, only asks for the state, and gets it at once.
-pub(crate) async fn with_a_turn<T>(mut work: Pin<&mut impl Future<Output = T>>) -> T {
+/// `now_or_never` only asks for the state, and gets it at once.
+pub(crate) async fn with_a_turn<T>(
+    mut work: Pin<&mut impl Future<Output = T>>,
+    is_due: impl FnOnce() -> bool,
+) -> T {
     let mut has_waited = false;
-    let (result, needs_turn) = poll_fn(|context| {
+    let (result, was_ready_at_once) = poll_fn(|context| {
         let Poll::Ready(result) = work.as_mut().poll(context) else {
             has_waited = true;
             return Poll::Pending;
         };
-        Poll::Ready((result, !has_waited && !wakes_nobody(context.waker())))
+        Poll::Ready((result, !has_waited && !context.waker().will_wake(noop_waker_ref())))
     })
     .await;
 
-    if needs_turn {
+    if was_ready_at_once && is_due() {
         let_others_run().await;
     }
     result
-}
-
-fn wakes_nobody(waker: &Waker) -> bool {
-    waker.will_wake(noop_waker_ref()) || waker.will_wake(Waker::noop())
 }

@@ -4,7 +4,6 @@ use crate::support::Place;
 use crate::support::answer::answer;
 use crate::support::faulty::Faults;
 use futures_util::future::{Either, join, select, select_all};
-use kraftlog::Preallocation;
 use kraftlog::codecs::metadata::TopicRecord;
 use kraftlog::codecs::uuid::Uuid;
 use kraftlog::format::{FormatPlan, InitialController, QuorumArgument};
@@ -12,6 +11,7 @@ use kraftlog::prelude::*;
 use kraftlog::quorum::{
     Answer, Cluster, Commit, FetchReply, FetchRequest, MemberBuilder, QuorumError, VoteRequest,
 };
+use kraftlog::{LogConfig, Preallocation};
 use std::fmt::Debug;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::path::PathBuf;
@@ -85,6 +85,16 @@ pub(super) fn builder(place: &Place, config: NodeConfig) -> MemberBuilder {
 pub(super) fn restart(place: &Place, member: Member) -> Member {
     place.run(member.close()).unwrap();
     start(place, member.config().clone())
+}
+
+/// The only voter of a new cluster, with its active leadership.
+pub(super) fn only_leader(place: &Place, options: impl FnOnce(&mut LogConfig)) -> (Member, Leadership) {
+    let node = voter(place, 1, 1);
+    place.run(node.close()).unwrap();
+
+    let node = place.run(builder(place, node.config().clone()).log_options(options).start()).unwrap();
+    let leadership = place.run(lead(&node, &[]));
+    (node, leadership)
 }
 
 /// The directory `__cluster_metadata-0`.

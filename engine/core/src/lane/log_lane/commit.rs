@@ -6,9 +6,9 @@
 //!
 //! # The ways of one append
 //!
-//! An append takes one way of each choice. The last column is a load that is slower without that way.
+//! An append takes one way of each choice. The last column names a load that is slower without that way.
 //!
-//! | choice | way | when | pays with |
+//! | choice | way | when | faster for |
 //! | --- | --- | --- | --- |
 //! | who commits | the lane's thread | by default | |
 //! | | the caller | it blocks, and the lane sleeps | one thread |
@@ -21,7 +21,7 @@
 //! | | a block (`small_batches.rs`) | up to 1 KiB | 1,100 tasks |
 //! | | a batch (`shared_batches.rs`) | small appends of a `Leadership` | 64 tasks of a `Member` |
 //! | readers get it | after the sync | there is no [`Watch`](crate::Watch) | 8 tasks |
-//! | | during the write | one call, and it fits the tail cache | one task, three voters |
+//! | | during the write | `RWF_DSYNC` is possible, and it fits the tail cache | one task, three voters |
 //! | | between write and `fdatasync` | otherwise | |
 //!
 //! A small group in prepared space needs only one call, a write with `RWF_DSYNC`. Followers need not wait for
@@ -90,7 +90,7 @@ enum Publish {
 impl LogLane {
     /// Commits the appends at the front of the queue.
     pub(crate) async fn commit_group(&mut self) {
-        let mut group = self.next_group();
+        let mut group = self.form_group();
         let now = self.shared.rt.monotonic();
         self.shared.metrics.writes.begin(now);
         if !self.is_prepared(group) || !self.seems_unchanged(group.position, now).await {
@@ -127,7 +127,8 @@ impl LogLane {
         }
     }
 
-    fn next_group(&mut self) -> Group {
+    /// The next group. Its small appends share batches afterwards.
+    fn form_group(&mut self) -> Group {
         let group = self.appends_for_group();
         let count = share_batches(&mut self.pending, group.appends, &self.shared.config);
         if count == group.appends {
@@ -182,7 +183,7 @@ impl LogLane {
                 self.failed_before_sync(self.first_append(group), cause).await;
                 return None;
             }
-            group = self.next_group();
+            group = self.form_group();
         }
         if let Err(cause) = self.prepare_space(group).await {
             self.failed_before_sync(group, cause).await;
@@ -258,8 +259,8 @@ impl LogLane {
 
         let file = &self.active.file;
         if when == Publish::DuringWrite {
-            // A plain call blocks, so it comes second. A task yields first, so that its ring already works while
-            // the contents change.
+            // `join` polls in order. Publish first, because a plain write blocks this thread. A task yields before
+            // that, so that its ring already works while the contents change.
             let published = yield_task().map(|()| publish());
             let ((), durable) = join(published, file.append_and_sync(group.position, bufs, None)).await;
             // Readers may have the group, so no failure can take it back.

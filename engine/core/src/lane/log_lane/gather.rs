@@ -36,11 +36,8 @@ impl LogLane {
         );
 
         // A single thread is faster if it borrows the lane, and it can borrow only a lane that sleeps.
-        if !is_first_async && clients == 1 {
-            return None;
-        }
-
-        if clients > self.shared.config.group_batches_max {
+        let may_borrow = !is_first_async && clients == 1;
+        if may_borrow || clients > self.shared.config.group_batches_max {
             return None;
         }
 

@@ -11,14 +11,19 @@ use crate::values::outcome::append::Appended;
 use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions, HEADER_BYTES, patch_offset_and_epoch};
 use std::collections::VecDeque;
 
-/// So a shared batch has fewer than 8,192 records. The offset delta and the length of a record then grow by at
-/// most one byte each.
+/// A record has more than 8 bytes, so these hold fewer than 8,192. In a shared batch, the offset delta and the
+/// length of a record then grow by at most one byte each.
 const SHARED_BYTES_MAX: usize = 64 << 10;
-/// A larger append could grow by more than the header that it saves. So a group stays within its limits.
+/// These records grow by less than the header that they save, so a group stays within its limits.
 const APPEND_RECORDS_MAX: i32 = HEADER_BYTES as i32 / 2;
 
 /// Joins neighbours among the first `count` operations, which are appends. Returns how many are left of them.
 pub(super) fn share_batches(pending: &mut VecDeque<LogOp>, mut count: usize, config: &LogConfig) -> usize {
+    // Such a log does not know which batches have a marker.
+    if !config.check_records {
+        return count;
+    }
+
     let mut at = 0;
     while at + 1 < count {
         let sharing = count_sharing(pending.range(at..count), config);
@@ -44,7 +49,7 @@ fn count_sharing<'a>(ops: impl Iterator<Item = &'a LogOp>, config: &LogConfig) -
             return false;
         };
 
-        // The rules for snapshots count on the batches of markers and of the metadata.version.
+        // The rules for snapshots need the batch boundaries of markers and of the metadata.version.
         let BatchSummary { header, effects: None } = op.batches.first() else { return false };
         if header.records_count > APPEND_RECORDS_MAX {
             return false;
@@ -61,14 +66,16 @@ fn join(mut ops: Vec<AppendOp>) -> AppendOp {
     let (mut bytes, summary) = build(&ops);
     let joined_calls = ops.iter().flat_map(AppendOp::calls).skip(1).collect();
 
+    let last = ops.last().expect("several appends").appended.last;
     let mut joined = ops.swap_remove(0);
-    ops.into_iter().for_each(|op| joined.share.join(op.share));
+    ops.into_iter().for_each(|op| joined.share.absorb(op.share));
 
     let Appended { first, epoch, .. } = joined.appended;
     patch_offset_and_epoch(&mut bytes, first.0, epoch.0);
     let mut batches = Summaries::new(summary);
     batches.place(first, epoch);
-    joined.appended.last = batches.last().next() - 1;
+    assert_eq!(batches.last().next(), last + 1, "each record keeps its offset");
+    joined.appended.last = last;
 
     AppendOp { bytes: bytes.into(), batches, answer: AnswerTo::Leadership { joined_calls }, ..joined }
 }

@@ -57,7 +57,7 @@ pub(crate) enum LogOp {
     },
 }
 
-/// One append.
+/// One append, or several that share a batch.
 pub(crate) struct AppendOp {
     /// Complete, checked batches with their final offsets.
     pub(crate) bytes: Bytes,

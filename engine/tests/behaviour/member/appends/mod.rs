@@ -1,5 +1,7 @@
 //! The appends of a `Leadership`, with records of each type.
 
+mod busy_loader;
+mod encoding;
 mod histories;
 mod model;
 mod records;

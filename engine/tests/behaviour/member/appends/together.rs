@@ -1,13 +1,13 @@
-//! Many appends in a short time: their batches, the other tasks, and the images of the loader.
+//! Many appends in a short time: their batches, and the turns of the other tasks.
 
 use super::records::{config, decode};
 use crate::member::nodes::*;
 use crate::support::Place;
 use futures_util::FutureExt;
+use futures_util::future::{Either, select};
 use kraftlog::Isolation;
 use kraftlog::codecs::batch::Batches;
 use kraftlog::prelude::*;
-use kraftlog_io::Op;
 use kraftlog_io::sim::Latency;
 use std::pin::pin;
 use std::sync::Arc;
@@ -26,12 +26,6 @@ impl Wake for Task {
     }
 }
 
-fn only_leader(place: &Place) -> (Member, Leadership) {
-    let node = voter(place, 1, 1);
-    let leadership = place.run(lead(&node, &[]));
-    (node, leadership)
-}
-
 fn append(leadership: &Leadership, records: usize) -> Commit {
     let record = config(0, "a", Some("b"));
     leadership.append(vec![decode(&record); records]).unwrap()
@@ -45,84 +39,100 @@ fn ready_commit(place: &Place, node: &Member, leadership: &Leadership) -> Commit
     commit
 }
 
+fn records_in_batches(place: &Place, node: &Member, from: Offset) -> Vec<i32> {
+    let read = place.run(node.unchecked_log().read(from, Isolation::Committed, 1 << 20)).unwrap();
+    Batches::new(&read.bytes).map(|(_, batch)| batch.unwrap().header().records_count).collect()
+}
+
 #[test]
 fn appends_that_wait_together_share_a_batch_up_to_its_limit_and_keep_their_offsets() {
     let place = Place::simulated(1, Latency::Between(1, 20));
-    let (node, leadership) = only_leader(&place);
+    let (node, leadership) = only_leader(&place, |_| {});
     let first = queued_end(&leadership);
 
     let commits = [1, 2, 9, 8, 1, 20, 3, 3].map(|records| append(&leadership, records));
     let ends = commits.map(|commit| place.run(commit.committed()).unwrap().0 - first.0);
     assert_eq!(ends, [1, 3, 12, 20, 21, 41, 44, 47]);
+    assert_eq!(records_in_batches(&place, &node, first), [20, 1, 20, 6]);
+}
 
-    let read = place.run(node.unchecked_log().read(first, Isolation::Committed, 1 << 20)).unwrap();
-    let counts = Batches::new(&read.bytes).map(|(_, batch)| batch.unwrap().header().records_count);
-    assert_eq!(Vec::from_iter(counts), [20, 1, 20, 6]);
+#[test]
+fn a_shared_batch_has_at_most_64_kib_and_no_append_with_more_than_30_records() {
+    let place = Place::simulated(1, Latency::Between(1, 20));
+    let (node, leadership) = only_leader(&place, |options| options.batch_records_max = 10_000);
+    let (first, latencies) = (queued_end(&leadership), node.metrics().append_latency().count());
+
+    let _ = [30, 30, 31].map(|records| append(&leadership, records));
+    let large = config(0, "a", Some(&"x".repeat(20_000)));
+    let _ = [(); 5].map(|()| leadership.append([decode(&large)]).unwrap());
+    place.run(node.unchecked_log().flush()).unwrap();
+
+    assert_eq!(records_in_batches(&place, &node, first), [60, 31, 3, 2]);
+    assert_eq!(node.metrics().append_latency().count(), latencies + 8);
+}
+
+#[test]
+fn appends_in_a_shared_batch_keep_their_space_in_the_queue_until_it_is_written() {
+    let place = Place::simulated(1, Latency::Between(1_000, 1_000));
+    let (_node, leadership) = only_leader(&place, |options| options.queue_bytes_max = 50_000);
+    let large = config(0, "a", Some(&"x".repeat(20_000)));
+    let append = || leadership.append([decode(&large)]);
+
+    let [_, second] = [append().unwrap(), append().unwrap()];
+    place.run(place.rt.sleep(Duration::from_micros(500)));
+    assert_eq!(append().unwrap_err().kind(), ErrorKind::Retry);
+
+    place.run(second.committed()).unwrap();
+    place.run(leadership.room()).unwrap();
+    let _ = append().unwrap();
+}
+
+#[test]
+fn the_markers_of_a_transaction_share_no_batch() {
+    for check_records in [true, false] {
+        let place = Place::simulated(1, Latency::Between(1, 20));
+        let (node, leadership) = only_leader(&place, |options| options.check_records = check_records);
+        let first = queued_end(&leadership);
+
+        let [.., last] = [1, 40, 1].map(|records| append(&leadership, records));
+        place.run(last.committed()).unwrap();
+        assert_eq!(records_in_batches(&place, &node, first), [1, 2, 20, 20, 1, 1]);
+    }
 }
 
 // Some clients waited for more than a second, while another one appended in a loop.
 #[test]
-fn a_commit_that_is_ready_at_once_lets_the_other_tasks_run_one_time() {
+fn a_loop_of_commits_that_are_ready_at_once_lets_the_other_tasks_run() {
     let place = Place::simulated(1, Latency::Between(1, 20));
-    let (node, leadership) = only_leader(&place);
+    let (node, leadership) = only_leader(&place, |_| {});
     let task = Arc::new(Task::default());
     let waker = Waker::from(Arc::clone(&task));
     let context = &mut Context::from_waker(&waker);
 
-    for _ in 0..3 {
+    let mut turns = Vec::new();
+    for number in 1..=24 {
         let commit = ready_commit(&place, &node, &leadership);
-        let mut first_wait = pin!(commit.committed());
-        assert!(first_wait.as_mut().poll(context).is_pending());
-        assert!(task.is_woken.swap(false, Ordering::SeqCst));
-        assert!(matches!(first_wait.poll(context), Poll::Ready(Ok(_))));
+        let mut wait = pin!(commit.committed());
 
-        // A `select` makes a new future in each round.
-        assert!(matches!(pin!(commit.committed()).poll(context), Poll::Ready(Ok(_))));
-    }
-}
-
-#[test]
-fn a_caller_that_only_asks_sees_a_commit_at_once() {
-    let place = Place::simulated(1, Latency::Between(1, 20));
-    let (node, leadership) = only_leader(&place);
-
-    let commit = ready_commit(&place, &node, &leadership);
-    assert!(matches!(commit.committed().now_or_never(), Some(Ok(_))));
-}
-
-#[test]
-fn a_busy_loader_rests_for_at_most_100_ms_and_only_while_nobody_asks() {
-    // The records come from the disk, so an image of many takes some time.
-    let place = Place::simulated(1, Latency::Of(Op::Read, 500, 500));
-    let node = voter(&place, 1, 1);
-    place.run(node.close()).unwrap();
-    let builder = builder(&place, node.config().clone());
-    let node = place.run(builder.log_options(|options| options.tail_cache_bytes_max = 0).start()).unwrap();
-    let leadership = place.run(lead(&node, &[]));
-
-    let pause = |ms| place.run(place.rt.sleep(Duration::from_millis(ms)));
-    let loaded_end = || Offset(node.loader().image().provenance().end_offset);
-    let large = config(0, "a", Some(&"x".repeat(20_000)));
-    let commit_and_pause = |commit: Commit| {
-        let end = place.run(commit.committed()).unwrap();
-        pause(30);
-        end
-    };
-    // The first image uses up an earlier question, and the second one begins the rest.
-    let commit_during_rest = || {
-        pause(200);
-        for _ in 0..2 {
-            commit_and_pause(leadership.append(vec![decode(&large); 100]).unwrap());
+        if wait.as_mut().poll(context).is_pending() {
+            turns.push(number);
+            assert!(task.is_woken.swap(false, Ordering::SeqCst));
+            assert!(matches!(wait.poll(context), Poll::Ready(Ok(_))));
         }
-        commit_and_pause(append(&leadership, 1))
-    };
+    }
+    assert_eq!(turns, [8, 16, 24]);
+}
 
-    let end = commit_during_rest();
-    assert!(loaded_end() < end);
-    pause(20);
-    assert_eq!(loaded_end(), end);
+#[test]
+fn a_commit_is_seen_at_once_by_a_caller_that_only_asks_and_after_the_end_of_the_leadership() {
+    let place = Place::simulated(1, Latency::Between(1, 20));
+    let (node, leadership) = only_leader(&place, |_| {});
+    let commit = ready_commit(&place, &node, &leadership);
+    assert!((0..20).all(|_| matches!(commit.committed().now_or_never(), Some(Ok(_)))));
 
-    let end = commit_during_rest();
-    pause(100);
-    assert_eq!(loaded_end(), end);
+    let _ = leadership.resign();
+    for _ in 0..20 {
+        let (committed, ended) = (pin!(commit.committed()), pin!(leadership.ended()));
+        assert!(matches!(place.run(select(committed, ended)), Either::Left((Ok(_), _))));
+    }
 }

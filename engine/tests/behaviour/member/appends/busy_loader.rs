@@ -1,0 +1,115 @@
+//! The rest of a loader between two images. It reads from a slow disk here, because only work that takes
+//! simulated time earns a rest.
+
+use super::records::{config, decode};
+use crate::member::nodes::*;
+use crate::support::Place;
+use futures_util::FutureExt;
+use kraftlog::image::Image;
+use kraftlog::loader::Loader;
+use kraftlog::prelude::*;
+use kraftlog_io::Op;
+use kraftlog_io::sim::Latency;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// These records are a transaction of 2 MB, for which the loader needs a few milliseconds.
+const MANY: usize = 100;
+
+struct Busy {
+    place: Place,
+    node: Member,
+    leadership: Leadership,
+}
+
+impl Busy {
+    fn new() -> Busy {
+        let place = Place::simulated(1, Latency::Of(Op::Read, 500, 500));
+        let (node, leadership) = only_leader(&place, |options| {
+            options.tail_cache_bytes_max = 0;
+            options.snapshot_every_bytes = 10 << 20;
+        });
+        Busy { place, node, leadership }
+    }
+
+    fn pause(&self, ms: u64) {
+        self.place.run(self.place.rt.sleep(Duration::from_millis(ms)));
+    }
+
+    fn commit_and_pause(&self, records: usize, ms: u64) -> Offset {
+        let record = config(0, "a", Some(&"x".repeat(20_000)));
+        let commit = self.leadership.append(vec![decode(&record); records]).unwrap();
+
+        let end = self.place.run(commit.committed()).unwrap();
+        self.pause(ms);
+        end
+    }
+
+    /// The first image uses up an earlier question, and the second one begins the rest.
+    fn commit_during_rest(&self) -> Offset {
+        self.pause(200);
+        let [.., end] = [MANY, MANY, 1].map(|records| self.commit_and_pause(records, 30));
+        end
+    }
+
+    fn loaded_end(&self) -> Offset {
+        Offset(self.node.loader().image().provenance().end_offset)
+    }
+}
+
+#[test]
+fn a_question_for_the_image_ends_the_rest() {
+    let questions: [fn(&Loader, Offset) -> Option<Image>; 3] = [
+        |loader, _| Some(loader.image()),
+        |loader, _| Some(loader.status().image),
+        |loader, end| loader.wait_for(end).now_or_never().map(Result::unwrap),
+    ];
+
+    for ask in questions {
+        let busy = Busy::new();
+        let end = busy.commit_during_rest();
+        assert!(ask(busy.node.loader(), end).is_none_or(|image| image.provenance().end_offset < end.0));
+
+        busy.pause(5);
+        assert_eq!(busy.loaded_end(), end);
+    }
+}
+
+#[test]
+fn a_rest_takes_at_most_100_ms() {
+    let busy = Busy::new();
+    let end = busy.commit_during_rest();
+
+    busy.pause(100);
+    assert_eq!(busy.loaded_end(), end);
+}
+
+#[test]
+fn a_snapshot_on_request_has_what_was_committed_during_the_rest() {
+    let busy = Busy::new();
+    let end = busy.commit_during_rest();
+
+    assert_eq!(busy.place.run(busy.node.loader().write_snapshot()).unwrap().id.end_offset, end);
+}
+
+// During an import, the log only grew: each image came too late for the gap between two transactions.
+#[test]
+fn snapshots_are_written_between_transactions_although_nobody_asks_for_an_image() {
+    let (busy, mut snapshots) = (Busy::new(), BTreeSet::new());
+    for _ in 0..60 {
+        busy.commit_and_pause(MANY, 15);
+        snapshots.extend(busy.node.unchecked_log().latest_snapshot().map(|id| id.end_offset));
+    }
+    assert!(snapshots.len() > 3, "{snapshots:?}");
+}
+
+#[test]
+fn a_transaction_directly_after_a_snapshot_needs_no_other_one() {
+    let busy = Busy::new();
+    busy.commit_and_pause(1, 200);
+    let first = busy.place.run(busy.node.loader().write_snapshot()).unwrap().id;
+
+    busy.commit_and_pause(MANY, 200);
+    busy.place.run(busy.node.loader().finish_snapshots());
+    assert_eq!(busy.node.unchecked_log().latest_snapshot(), Some(first));
+}
