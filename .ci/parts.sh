@@ -43,6 +43,8 @@ engine_parts() {
     part crash-short evening 6 "Every case of engine/tests/crash.rs" with KRAFTLOG_CRASHES=all optimized_test --test crash
     part quorums evening,more 22 "5,000 histories of three and five nodes, 3,000 with lasting faults" crash --quorums 5000 --seed $((FIRST_SEED + 1))
     part lost-disks evening,more 4 "1,500 histories in which voters lose their disks" engine_test 500 member::lost_disks
+    part appends evening,more 3 "400 histories of valid and refused appends of a leader agree with a model" \
+        engine_test 400 appends::histories
     part model evening,more 1 "200 sequences of random operations agree with a plain list" engine_test 200 model::
     part careless-caller evening,more 6 "1,000 histories of a caller that makes any calls in any order" engine_test 1000 a_careless_caller
     part careless-task evening,more 3 "100 such histories on the executor of the log, and 100 ends of it" \
