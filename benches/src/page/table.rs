@@ -27,18 +27,18 @@ pub(super) fn markdown(runs: &Value) -> String {
     format!("{table}\n{}", machines(list(runs)))
 }
 
-/// One sentence if all runs had the same machine.
+/// One sentence if all runs had the same machine. Otherwise, neighbours with one machine share a line.
 fn machines(runs: &[Value]) -> String {
-    match runs {
-        [first, others @ ..] if others.iter().all(|run| run["machine"] == first["machine"]) => {
-            format!("Measured on {}.\n", text(first, "machine"))
-        }
-        _ => {
-            let lines =
-                runs.iter().map(|run| format!("- {}: {}.\n", text(run, "title"), text(run, "machine")));
-            format!("Measured on:\n\n{}", String::from_iter(lines))
-        }
+    let groups = Vec::from_iter(runs.chunk_by(|one, next| one["machine"] == next["machine"]));
+    if let [all] = groups[..] {
+        return format!("Measured on {}.\n", text(&all[0], "machine"));
     }
+
+    let lines = groups.iter().map(|group| {
+        let titles = Vec::from_iter(group.iter().map(|run| text(run, "title")));
+        format!("- {}: {}.\n", titles.join(", "), text(&group[0], "machine"))
+    });
+    format!("Measured on:\n\n{}", String::from_iter(lines))
 }
 
 fn line(row: &Value) -> String {
