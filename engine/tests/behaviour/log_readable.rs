@@ -25,6 +25,20 @@ fn a_batch_is_readable_while_its_sync_runs() {
     });
 }
 
+// A plain write blocks the thread of the lane.
+#[test]
+fn a_group_with_one_step_is_readable_before_its_write_begins() {
+    let (place, faults) = crate::support::Place::simulated(1, Latency::None).faulty();
+    faults.prefers_one_step.store(true, Ordering::SeqCst);
+    let (log, _) = place.open();
+    let _watch = log.watch();
+
+    let (reader, (report, end_at_write)) = (log.clone(), answer());
+    *faults.before_append.lock().unwrap() = Some(Box::pin(async move { report.give(reader.end_offset()) }));
+    lead(&log, 1, 1);
+    assert_eq!(place.run(end_at_write.get()), Offset(1));
+}
+
 #[test]
 #[should_panic(expected = "different logs")]
 fn the_watch_of_another_log_is_a_bug() {

@@ -128,7 +128,7 @@ async fn open(
 ) -> Result<Node, EngineError> {
     let (rt, backend) = machine.upgrade().map(|machine| (machine.rt(), machine.backend())).expect("it runs");
     let delays = Delays { rt, clock: world.clock.clone() };
-    let writes = Arc::new(Writes::default());
+    let writes = Arc::new(Writes::new(rng.bool()));
     let lanes_have_run = Arc::new(AtomicBool::new(true));
     let rt = wrapped_rt(delays.clone(), Arc::clone(&writes), Arc::clone(&lanes_have_run));
 

@@ -16,9 +16,15 @@ pub(super) struct Writes {
     /// The writes that the ledger has not seen yet. Some of them may have failed.
     unseen: Mutex<Vec<Bytes>>,
     fault: OnceLock<DiskFault>,
+    /// Followers can then have a batch before their leader has written it, as in prepared space of a real disk.
+    prefers_one_step: bool,
 }
 
 impl Writes {
+    pub(super) fn new(prefers_one_step: bool) -> Writes {
+        Writes { prefers_one_step, ..Writes::default() }
+    }
+
     pub(super) fn break_disk(&self, fault: DiskFault) {
         assert!(self.fault.set(fault).is_ok(), "the disk has a fault already");
     }
@@ -61,6 +67,10 @@ impl Layer for Writes {
         }
         self.suffer(step.subject().0).await;
         step.take(disk).await
+    }
+
+    fn prefers_one_step(&self) -> bool {
+        self.prefers_one_step
     }
 
     async fn append_and_sync(
