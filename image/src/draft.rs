@@ -163,7 +163,8 @@ impl Draft {
 }
 
 impl State {
-    /// Changes of topics may stay in the editor.
+    /// Changes of topics may stay in the editor. A record that conflicts must change nothing, and `undo.rs`
+    /// must name each type that changes topics.
     #[inline]
     pub(crate) fn apply(
         &mut self,

@@ -31,7 +31,8 @@ pub struct Provenance {
     pub epoch: i32,
     /// The time of the last batch that was applied, in ms since 1970; -1 if it is not known.
     pub timestamp_ms: i64,
-    /// False if `end_offset` is inside a batch, where no snapshot may end.
+    /// False if `end_offset` is inside a batch, where no snapshot may end. The image of a leader cannot know
+    /// whether a later append will share its batch, and says true.
     pub is_batch_end: bool,
 }
 

@@ -11,8 +11,8 @@ use kraftlog_codecs::uuid::Uuid;
 
 #[derive(Default)]
 pub(crate) struct Undo {
-    /// The state before the step, without its topics.
-    rest: Option<State>,
+    /// The state before the step.
+    without_topics: Option<State>,
     /// The topics before the first record of topics that is no partition change.
     topics: Option<Topics>,
     /// For each change before that record: its topic, its partition, and the length of the old entry.
@@ -33,7 +33,7 @@ impl Undo {
     /// To be called before any other record is applied.
     pub(crate) fn keep_for(&mut self, record: &MetadataRecord<'_>, state: &State) {
         use MetadataRecord as R;
-        self.rest.get_or_insert_with(|| State { topics: Topics::default(), ..state.clone() });
+        self.without_topics.get_or_insert_with(|| State { topics: Topics::default(), ..state.clone() });
         if matches!(record, R::Topic(_) | R::RemoveTopic(_) | R::Partition(_) | R::ClearElr(_)) {
             self.topics.get_or_insert_with(|| state.topics.clone());
         }
@@ -50,8 +50,8 @@ impl Undo {
             entries = earlier;
         }
 
-        if let Some(rest) = self.rest {
-            *state = rest;
+        if let Some(before) = self.without_topics {
+            *state = before;
         }
         state.topics = topics;
     }

@@ -120,7 +120,8 @@ impl LoaderLane {
     /// Between two transactions, there may be only a moment for a snapshot. An image that lags would miss each
     /// of these moments, so the loader does not rest while a snapshot waits for one.
     async fn rest(&self, worked: Duration) {
-        let is_needed = self.published.wait(|published| published.has_met_transaction().then_some(()));
+        let is_needed =
+            self.published.wait(|published| published.snapshot_waits_for_transaction().then_some(()));
         select(pin!(self.demand.rest(&**self.log.rt(), worked)), pin!(is_needed)).await;
     }
 

@@ -57,8 +57,8 @@ impl Loader {
     /// The newest image. It is empty until the loader has read all that was committed at its start, and stays the same after the loader
     /// has stopped; see [`status`](Loader::status).
     ///
-    /// While nobody asks for images, a busy loader makes one only about every 100 ms. To see a certain record,
-    /// use [`wait_for`](Loader::wait_for).
+    /// While nobody asks for images, a busy loader makes one only about every 100 ms. This call asks for the
+    /// next one, but does not wait for it. To see a certain record, use [`wait_for`](Loader::wait_for).
     pub fn image(&self) -> Image {
         self.demand.raise();
         self.published.with(|published| published.image.clone())
@@ -135,7 +135,7 @@ impl Loader {
     /// [`LoadError::Image`] or [`LoadError::Snapshot`], also if the next batch begins a transaction, and if the log has a newer
     /// snapshot. The loader continues after these. If it has stopped, its reason.
     pub async fn write_snapshot(&self) -> Result<Frozen, LoadError> {
-        self.end_rest().await;
+        self.catch_up_after_rest().await;
         loop {
             let Published { image, written, .. } =
                 self.wait(|published| !published.is_writing && published.ended.is_none()).await?;
@@ -162,7 +162,7 @@ impl Loader {
     /// Waits for a snapshot that is due or being written, which a close of the log would discard. A program that runs only for a short time
     /// calls this before its end. [`snapshot_failure`](Loader::snapshot_failure) has the result.
     pub async fn finish_snapshots(&self) {
-        self.end_rest().await;
+        self.catch_up_after_rest().await;
 
         // None begins while that of an older image is being written.
         let _ = self.wait(|published| !published.is_writing).await;
@@ -199,7 +199,7 @@ impl Loader {
     }
 
     /// Waits for the records that were committed while the loader rested, unless it has stopped.
-    async fn end_rest(&self) {
+    async fn catch_up_after_rest(&self) {
         let seen = self.published.with(|published| published.replayed.end());
         let _ = self.wait(|published| !published.may_rest || published.replayed.end() > seen).await;
     }

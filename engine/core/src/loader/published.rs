@@ -34,7 +34,7 @@ pub(super) struct Published {
 
 impl Published {
     /// The last snapshot has failed, because its image ended directly before a transaction.
-    pub(super) fn has_met_transaction(&self) -> bool {
+    pub(super) fn snapshot_waits_for_transaction(&self) -> bool {
         matches!(
             self.written,
             Some((_, Err(LoadError::Snapshot(SnapshotWriteError::InsideTransaction { .. }))))

@@ -1,8 +1,10 @@
 //! Writes an image as a snapshot, on a lane of its own, while newer images are published. One is written at a time.
 //!
 //! A Kafka controller cannot replay a transaction that begins exactly at the end of its newest snapshot. So no snapshot is written
-//! before a Begin marker that the log has, committed or not. If the marker arrives later, the next snapshot is due when the
-//! transaction has ended. The same holds for the one exception, a snapshot for a log that has lost all others.
+//! before a batch with a Begin marker that the log has, committed or not. The log does not keep the place of a
+//! marker in its batch, but the loader sees it. If such a batch arrives later and begins with the marker, the
+//! next snapshot is due when the transaction has ended. The same holds for the one exception, a snapshot for a
+//! log that has lost all others.
 
 use super::error::LoadError;
 use super::published::Published;
@@ -31,7 +33,9 @@ pub(super) fn begin_if_due(log: &MetadataLog, published: &Arc<Observed<Published
     let seen = published.view();
     let is_paused = match seen.written {
         // A transaction ends by itself.
-        Some((at, Err(_))) if !seen.has_met_transaction() => log.rt().monotonic() < at + PAUSE_AFTER_FAILURE,
+        Some((at, Err(_))) if !seen.snapshot_waits_for_transaction() => {
+            log.rt().monotonic() < at + PAUSE_AFTER_FAILURE
+        }
         _ => false,
     };
 

@@ -87,15 +87,14 @@ impl Draft {
         let now_ms = term.log.now_ms();
         let batches = records.pack(term, now_ms).or_else(|error| {
             // The rules explain a record better than the log does.
-            self.check_on_copy(records, &rules).and(Err(error))
+            let mut copy = Editor::new(self.image().clone());
+            self.apply(Some(&mut copy), records, &rules).and(Err(error))
         })?;
         let bytes = batches.iter().map(|batch| batch.bytes.len()).sum();
         let mut share = term.log.take_share(bytes).inspect_err(|_| self.full_queue_end = self.end())?;
 
         // This is the last step that can refuse. The image changes here, so a later failure ends the term.
-        let applied = apply(&mut self.editor, &mut self.owners, records, &rules);
-        self.owners.settle(self.editor.image());
-        applied?;
+        self.apply(None, records, &rules)?;
         self.replayed = replayed;
         self.editor.provenance_mut().timestamp_ms = now_ms;
 
@@ -121,11 +120,19 @@ impl Draft {
         Offset(self.image().provenance().end_offset)
     }
 
-    #[cold]
-    fn check_on_copy(&mut self, records: &Encoded, rules: impl Rules) -> Result<(), EngineError> {
-        let applied = apply(&mut Editor::new(self.image().clone()), &mut self.owners, records, rules);
+    /// With a `copy` of the editor, only that changes.
+    fn apply(
+        &mut self,
+        copy: Option<&mut Editor>,
+        records: &Encoded,
+        rules: impl Rules,
+    ) -> Result<(), EngineError> {
+        let applied = copy.unwrap_or(&mut self.editor).apply(records.values(), |image, record| {
+            rules(image, &self.owners, record).map(|()| self.owners.note(image, record))
+        });
+
         self.owners.settle(self.editor.image());
-        applied
+        Ok(applied.map_err(explain)?)
     }
 
     fn replayed_after(&self, records: &Encoded) -> Result<ReplayedState, EngineError> {
@@ -145,19 +152,6 @@ impl Draft {
         replayed.check(self.end()).map_err(refused)?;
         Ok(replayed)
     }
-}
-
-/// [`Owners::settle`] must follow.
-fn apply(
-    editor: &mut Editor,
-    owners: &mut Owners,
-    records: &Encoded,
-    rules: impl Rules,
-) -> Result<(), EngineError> {
-    let applied = editor.apply(records.values(), |image, record| {
-        rules(image, owners, record).map(|()| owners.note(image, record))
-    });
-    Ok(applied.map_err(explain)?)
 }
 
 fn explain(refused: Refused) -> QuorumError {

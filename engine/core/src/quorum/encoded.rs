@@ -1,4 +1,4 @@
-//! The records of one append in one buffer, and their batches. This needs no lock, and nothing of the image.
+//! The records of one append in one buffer, and their batches. This needs nothing of the image.
 
 use super::error::QuorumError;
 use super::term::Term;
@@ -11,7 +11,7 @@ use kraftlog_codecs::metadata::{BeginTransactionRecord, EndTransactionRecord, Me
 use std::ops::Range;
 
 /// Enough for most single records.
-const FIRST_BYTES: usize = 256;
+const INITIAL_BYTES: usize = 256;
 
 pub(super) struct Encoded {
     /// The metadata.version before the first record.
@@ -27,7 +27,7 @@ impl Encoded {
         mut version: MetadataVersion,
         records: impl IntoIterator<Item = impl Into<MetadataRecord<'a>>>,
     ) -> Result<Encoded, EngineError> {
-        let mut encoded = Encoded { version, bytes: Vec::with_capacity(FIRST_BYTES), ends: Vec::new() };
+        let mut encoded = Encoded { version, bytes: Vec::with_capacity(INITIAL_BYTES), ends: Vec::new() };
         for record in records {
             encoded.push(&record.into(), &mut version)?;
         }

@@ -23,7 +23,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-/// A turn makes a commit lose a `select` that it would win, so it is rare.
+/// After a turn of the other tasks, another branch of the caller's `select` can win. So turns are rare.
 const READY_COMMITS_PER_TURN: u32 = 8;
 
 /// The right to append in one epoch. Get it from [`Member::wait_for_leadership`]. Clones share it.
@@ -341,7 +341,7 @@ impl Commit {
     /// shows them after its [`wait_for`](crate::loader::Loader::wait_for).
     ///
     /// Of the waits for records that are committed already, every eighth one first lets your other tasks run. So
-    /// a loop of appends cannot starve its runtime. `now_or_never` always has such a result at once.
+    /// a loop of appends cannot starve its runtime. `now_or_never` of futures-util has such a result at once.
     ///
     /// # Errors
     /// The leadership has ended first, or the log is closed or fenced. **The outcome is unknown**: the next leader may commit the records or

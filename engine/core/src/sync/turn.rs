@@ -20,7 +20,7 @@ pub(crate) async fn let_others_run() {
 
 /// Awaits `work`. If that is ready at once and `is_due` agrees, the other tasks run before the result is there.
 ///
-/// `now_or_never` only asks for the state, and gets it at once.
+/// `now_or_never` only asks for the state, and gets it at once. It is recognized by its static waker.
 pub(crate) async fn with_a_turn<T>(
     mut work: Pin<&mut impl Future<Output = T>>,
     is_due: impl FnOnce() -> bool,

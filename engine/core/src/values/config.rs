@@ -93,6 +93,7 @@ pub struct LogConfig {
     pub batch_bytes_max: usize,
     /// Most records in one call of [`append_records`](crate::MetadataLog::append_records) and its variants, as in one write of
     /// Kafka's controller. A complete batch may have more, because a leader can join several writes.
+    /// A `Leadership` keeps each of its batches within this limit.
     pub batch_records_max: i32,
     /// Most bytes in one group commit. A single larger append is a group of its own.
     pub group_bytes_max: usize,
@@ -111,6 +112,7 @@ pub struct LogConfig {
     /// Check that this build can read the metadata records, at append and while open scans the log. A log of a newer build
     /// is then refused instead of being misread. New snapshots are checked, too: see
     /// [`SnapshotWriter::append`](crate::snapshot::SnapshotWriter::append). Switch it off for a log that has other records.
+    /// The appends of a `Leadership` then share no batches.
     pub check_records: bool,
     /// The maximum number of threads on which a loader reads a snapshot. Each has a read buffer of up to 9 MiB. `None`: one for each
     /// [processor](kraftlog_io::Rt::parallelism).

@@ -15,7 +15,7 @@
 //! | | a task, and its helper or ring | with a `LocalExecutor` | 64 tasks, in CPU time |
 //! | wait before (`gather.rs`) | none | waits have not paid | |
 //! | | yield until the clients are back | they came back lately | 1 or 8 tasks |
-//! | | the same, for three quarters | more than eight threads block | 64 threads |
+//! | | yield until three quarters are back | more than eight threads block | 64 threads |
 //! | | sleep until they are back | yields take too long | 8 tasks on busy processors |
 //! | memory | the caller's buffer | above 1 KiB | |
 //! | | a block (`small_batches.rs`) | up to 1 KiB | 1,100 tasks |
@@ -127,7 +127,7 @@ impl LogLane {
         }
     }
 
-    /// The next group. Its small appends share batches afterwards.
+    /// Selects the next group, and joins its small appends.
     fn form_group(&mut self) -> Group {
         let group = self.appends_for_group();
         let count = share_batches(&mut self.pending, group.appends, &self.shared.config);

@@ -92,6 +92,15 @@ fn a_snapshot_on_request_has_what_was_committed_during_the_rest() {
     assert_eq!(busy.place.run(busy.node.loader().write_snapshot()).unwrap().id.end_offset, end);
 }
 
+#[test]
+fn the_last_snapshots_wait_for_what_was_committed_during_the_rest() {
+    let busy = Busy::new();
+    let end = busy.commit_during_rest();
+
+    busy.place.run(busy.node.loader().finish_snapshots());
+    assert_eq!(busy.loaded_end(), end);
+}
+
 // During an import, the log only grew: each image came too late for the gap between two transactions.
 #[test]
 fn snapshots_are_written_between_transactions_although_nobody_asks_for_an_image() {
