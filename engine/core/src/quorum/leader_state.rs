@@ -3,11 +3,11 @@
 
 use super::draft::Draft;
 use super::messages::EndEpochRequest;
+use super::pauses::Pauses;
 use super::term::Term;
 use crate::contents::observed::Watch;
 use crate::sync::Mutex;
 use crate::values::ids::Offset;
-use std::sync::atomic::AtomicU32;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -18,8 +18,7 @@ pub(super) struct LeaderState {
     pub(super) activation: futures_util::lock::Mutex<()>,
     /// After the end, the order of the successors is not known any more.
     pub(super) resignation: OnceLock<EndEpochRequest>,
-    /// Counts the waits for a commit that were ready at once.
-    pub(super) ready_commits: Arc<AtomicU32>,
+    pub(super) pauses: Arc<Pauses>,
     /// With it, followers can fetch a batch during its sync.
     _watch: Watch,
 }
@@ -56,7 +55,7 @@ impl LeaderState {
             checks: Mutex::default(),
             activation: futures_util::lock::Mutex::new(()),
             resignation: OnceLock::new(),
-            ready_commits: Arc::default(),
+            pauses: Arc::default(),
         }
     }
 }

@@ -6,11 +6,11 @@ use super::error::QuorumError;
 use super::leader_state::{Checks, LeaderState, Phase};
 use super::member::{Candidacy, Member};
 use super::messages::{BeginEpochRequest, EndEpochRequest};
+use super::pauses::Pauses;
 use super::term::Term;
 use crate::contents::log::Ends;
 use crate::contents::replicas::{Replica, Replicas};
 use crate::error::EngineError;
-use crate::sync::turn::with_a_turn;
 use crate::values::election::ReplicaKey;
 use crate::values::ids::{Epoch, Leader, NodeId, Offset};
 use crate::values::outcome::append::AppendError;
@@ -21,10 +21,6 @@ use std::cmp::Reverse;
 use std::fmt;
 use std::pin::pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
-
-/// After a turn of the other tasks, another branch of the caller's `select` can win. So turns are rare.
-const READY_COMMITS_PER_TURN: u32 = 8;
 
 /// The right to append in one epoch. Get it from [`Member::wait_for_leadership`]. Clones share it.
 ///
@@ -49,7 +45,7 @@ pub struct Leadership {
 pub struct Commit {
     term: Term,
     end: Offset,
-    ready_commits: Arc<AtomicU32>,
+    pauses: Arc<Pauses>,
 }
 
 impl Member {
@@ -263,7 +259,7 @@ impl Leadership {
     }
 
     pub(super) fn commit_of(&self, end: Offset) -> Commit {
-        Commit { term: self.term().clone(), end, ready_commits: Arc::clone(&self.inner.ready_commits) }
+        Commit { term: self.term().clone(), end, pauses: Arc::clone(&self.inner.pauses) }
     }
 
     /// No other call of this leadership appends meanwhile.
@@ -340,8 +336,8 @@ impl Commit {
     /// Waits until the records are committed, and returns the offset after the last one. From then on, each later leader has them. The loader
     /// shows them after its [`wait_for`](crate::loader::Loader::wait_for).
     ///
-    /// Of the waits for records that are committed already, every eighth one first lets your other tasks run. So
-    /// a loop of appends cannot starve its runtime. `now_or_never` of futures-util has such a result at once.
+    /// If the records are committed already, the wait sometimes sleeps for a moment, so that a loop of appends
+    /// lets your other tasks and timers run. `now_or_never` always has such a result at once.
     ///
     /// # Errors
     /// The leadership has ended first, or the log is closed or fenced. **The outcome is unknown**: the next leader may commit the records or
@@ -350,12 +346,7 @@ impl Commit {
     /// # Cancel safety
     /// Dropping the future loses nothing; call it again.
     pub async fn committed(&self) -> Result<Offset, EngineError> {
-        // Without a leadership, a loop of appends ends by itself.
-        let is_turn_due = || {
-            let count = self.ready_commits.fetch_add(1, Ordering::Relaxed).wrapping_add(1);
-            count.is_multiple_of(READY_COMMITS_PER_TURN) && self.term.check().is_ok()
-        };
-        with_a_turn(pin!(self.term.committed(self.end)), is_turn_due).await.map(|()| self.end)
+        self.pauses.after(&self.term, pin!(self.term.committed(self.end))).await.map(|()| self.end)
     }
 }
 

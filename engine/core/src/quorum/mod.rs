@@ -40,6 +40,7 @@ mod member;
 mod messages;
 mod new_voter;
 mod owners;
+mod pauses;
 mod quorum_check;
 mod reads;
 mod room;

@@ -39,6 +39,10 @@ fn ready_commit(place: &Place, node: &Member, leadership: &Leadership) -> Commit
     commit
 }
 
+fn work(place: &Place, ms: u64) {
+    place.run(place.rt.sleep(Duration::from_millis(ms)));
+}
+
 fn records_in_batches(place: &Place, node: &Member, from: Offset) -> Vec<i32> {
     let read = place.run(node.unchecked_log().read(from, Isolation::Committed, 1 << 20)).unwrap();
     Batches::new(&read.bytes).map(|(_, batch)| batch.unwrap().header().records_count).collect()
@@ -109,18 +113,23 @@ fn a_loop_of_commits_that_are_ready_at_once_lets_the_other_tasks_run() {
     let waker = Waker::from(Arc::clone(&task));
     let context = &mut Context::from_waker(&waker);
 
-    let mut turns = Vec::new();
-    for number in 1..=24 {
+    let mut pauses = Vec::new();
+    for number in 1..=40 {
         let commit = ready_commit(&place, &node, &leadership);
-        let mut wait = pin!(commit.committed());
+        // The last ones follow each other too closely for a pause.
+        work(&place, u64::from(number <= 24));
 
+        let mut wait = pin!(commit.committed());
         if wait.as_mut().poll(context).is_pending() {
-            turns.push(number);
+            pauses.push(number);
+            assert!(!task.is_woken.load(Ordering::SeqCst), "a runtime looks at its timers when it is idle");
+
+            work(&place, 1);
             assert!(task.is_woken.swap(false, Ordering::SeqCst));
             assert!(matches!(wait.poll(context), Poll::Ready(Ok(_))));
         }
     }
-    assert_eq!(turns, [8, 16, 24]);
+    assert_eq!(pauses, [8, 16, 24]);
 }
 
 #[test]
@@ -128,7 +137,11 @@ fn a_commit_is_seen_at_once_by_a_caller_that_only_asks_and_after_the_end_of_the_
     let place = Place::simulated(1, Latency::Between(1, 20));
     let (node, leadership) = only_leader(&place, |_| {});
     let commit = ready_commit(&place, &node, &leadership);
-    assert!((0..20).all(|_| matches!(commit.committed().now_or_never(), Some(Ok(_)))));
+    work(&place, 10);
+    for _ in 0..20 {
+        assert!(matches!(commit.committed().now_or_never(), Some(Ok(_))));
+        assert!(pin!(commit.committed()).poll(&mut Context::from_waker(Waker::noop())).is_ready());
+    }
 
     let _ = leadership.resign();
     for _ in 0..20 {
