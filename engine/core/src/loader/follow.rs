@@ -121,7 +121,7 @@ impl LoaderLane {
     /// of these moments, so the loader does not rest while a snapshot waits for one.
     async fn rest(&self, worked: Duration) {
         let is_needed =
-            self.published.wait(|published| published.snapshot_waits_for_transaction().then_some(()));
+            self.published.wait(|published| snapshots::is_waiting(&self.log, &published).then_some(()));
         select(pin!(self.demand.rest(&**self.log.rt(), worked)), pin!(is_needed)).await;
     }
 
@@ -191,6 +191,7 @@ impl LoaderLane {
             match step().await {
                 Err(error) if error.kind() == ErrorKind::Retry => {
                     tracing::warn!(target: target!(), %error, "the loader tries again");
+                    self.published.change(|published| published.may_rest = false);
                     self.log.rt().sleep(RETRY_AFTER).await;
                 }
                 result => return result,

@@ -5,7 +5,6 @@ use crate::bootstrap::ReplayedState;
 use crate::contents::observed::View;
 use crate::log::snapshot::write::Frozen;
 use crate::values::ids::{Offset, SnapshotId, VoterSet};
-use crate::values::snapshot::write_error::SnapshotWriteError;
 use kraftlog_image::Image;
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,22 +23,13 @@ pub(super) struct Published {
     /// The first offset of a batch whose first record is a Begin marker: the one at the end of the newest snapshot, or else the last one.
     pub(super) begin_batch: Option<Offset>,
     /// The loader may rest after this image. It then publishes again, also if no record has come.
+    /// A step that must be repeated clears it, so that nobody waits for that.
     pub(super) may_rest: bool,
     pub(super) is_writing: bool,
     /// When the last write of a snapshot ended, and its result.
     pub(super) written: Option<(Duration, Result<Frozen, LoadError>)>,
     /// Why no more images follow.
     pub(super) ended: Option<LoadError>,
-}
-
-impl Published {
-    /// The last snapshot has failed, because its image ended directly before a transaction.
-    pub(super) fn snapshot_waits_for_transaction(&self) -> bool {
-        matches!(
-            self.written,
-            Some((_, Err(LoadError::Snapshot(SnapshotWriteError::InsideTransaction { .. }))))
-        )
-    }
 }
 
 impl View for Published {

@@ -30,16 +30,13 @@ const CHUNK_BYTES_MAX: usize = 128 << 10;
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(60);
 
 pub(super) fn begin_if_due(log: &MetadataLog, published: &Arc<Observed<Published>>) {
-    let seen = published.view();
-    let is_paused = match seen.written {
-        // A transaction ends by itself.
-        Some((at, Err(_))) if !seen.snapshot_waits_for_transaction() => {
-            log.rt().monotonic() < at + PAUSE_AFTER_FAILURE
-        }
+    let Published { image, replayed, written, begin_batch, .. } = published.view();
+    let is_paused = match written {
+        // This ends with the transaction.
+        Some((_, Err(LoadError::Snapshot(SnapshotWriteError::InsideTransaction { .. })))) => false,
+        Some((at, Err(_))) => log.rt().monotonic() < at + PAUSE_AFTER_FAILURE,
         _ => false,
     };
-
-    let Published { image, replayed, begin_batch, .. } = seen;
     if image.metadata_version().is_some()
         && replayed.open_transaction().is_none()
         && (log.snapshot_due().is_some() || is_end_of_newest(log, begin_batch))
@@ -48,6 +45,11 @@ pub(super) fn begin_if_due(log: &MetadataLog, published: &Arc<Observed<Published
     {
         begin(log, published, &image);
     }
+}
+
+/// True if a snapshot is wanted, but none is being written.
+pub(super) fn is_waiting(log: &MetadataLog, published: &Published) -> bool {
+    !published.is_writing && (log.wants_snapshot() || is_end_of_newest(log, published.begin_batch))
 }
 
 /// Writes a snapshot whenever the log has lost its last one. Without it, no follower that is behind the log

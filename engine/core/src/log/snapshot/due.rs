@@ -3,6 +3,7 @@
 //! As in Kafka, bytes and time count from the moment at which the last snapshot was begun, also if it failed: on a full
 //! disk, a node must not begin one after the other. Without new committed records, nothing is due.
 
+use crate::contents::log::Contents;
 use crate::log::handle::MetadataLog;
 use crate::values::ids::Offset;
 use std::time::Duration;
@@ -21,12 +22,24 @@ impl MetadataLog {
     /// [`create_snapshot`](MetadataLog::create_snapshot). `None` while a snapshot is being written, and while the committed records
     /// end inside or directly before a metadata transaction.
     pub fn snapshot_due(&self) -> Option<Offset> {
+        self.snapshot_due_if(|contents, end| {
+            !self.shared().config.check_records || contents.may_end_snapshot(end)
+        })
+    }
+
+    /// True if a snapshot is due, or only waits for a gap between transactions.
+    #[cfg(feature = "loader")]
+    pub(crate) fn wants_snapshot(&self) -> bool {
+        self.snapshot_due_if(|_, _| true).is_some()
+    }
+
+    fn snapshot_due_if(&self, may_end: impl FnOnce(&Contents, Offset) -> bool) -> Option<Offset> {
         let shared = self.shared();
         let (begun_end, at) = shared.snapshots.begun().last_if_done()?;
         let (committed, bytes) = shared.contents.with(|contents| {
             let committed = contents.ends().committed();
             let from = begun_end.max(contents.replay_start());
-            let can_end = !shared.config.check_records || contents.may_end_snapshot(committed);
+            let can_end = may_end(contents, committed);
             (committed, (can_end && committed > from).then(|| contents.bytes_between(from, committed)))
         });
         let age = shared.rt.monotonic().saturating_sub(at);

@@ -4,17 +4,41 @@
 use super::records::{config, decode};
 use crate::member::nodes::*;
 use crate::support::Place;
+use crate::support::wrapped::{Layer, with_layer, wrap_lanes};
+use bytes::BytesMut;
 use futures_util::FutureExt;
 use kraftlog::image::Image;
 use kraftlog::loader::Loader;
 use kraftlog::prelude::*;
-use kraftlog_io::Op;
 use kraftlog_io::sim::Latency;
+use kraftlog_io::{File, IoError, Op};
 use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 /// These records are a transaction of 2 MB, for which the loader needs a few milliseconds.
 const MANY: usize = 100;
+const SLOW_READS: Latency = Latency::Of(Op::Read, 500, 500);
+
+/// While it is set, each read fails for lack of memory.
+#[derive(Default)]
+struct Shortage(AtomicBool);
+
+impl Layer for Shortage {
+    async fn read_at(
+        &self,
+        file: &dyn File,
+        at: u64,
+        len: usize,
+        buf: BytesMut,
+    ) -> Result<BytesMut, IoError> {
+        if self.0.load(Ordering::SeqCst) {
+            return Err(IoError::new(Op::Read, file.path(), std::io::Error::from_raw_os_error(12)));
+        }
+        file.read_at(at, len, buf).await
+    }
+}
 
 struct Busy {
     place: Place,
@@ -24,7 +48,10 @@ struct Busy {
 
 impl Busy {
     fn new() -> Busy {
-        let place = Place::simulated(1, Latency::Of(Op::Read, 500, 500));
+        Busy::on(Place::simulated(1, SLOW_READS))
+    }
+
+    fn on(place: Place) -> Busy {
         let (node, leadership) = only_leader(&place, |options| {
             options.tail_cache_bytes_max = 0;
             options.snapshot_every_bytes = 10 << 20;
@@ -101,15 +128,32 @@ fn the_last_snapshots_wait_for_what_was_committed_during_the_rest() {
     assert_eq!(busy.loaded_end(), end);
 }
 
+#[test]
+fn the_last_snapshots_do_not_wait_for_a_loader_that_repeats_a_read() {
+    let (mut place, shortage) = (Place::simulated(1, SLOW_READS), Arc::new(Shortage::default()));
+    let layer = Arc::clone(&shortage);
+    place.rt = wrap_lanes(Arc::clone(&place.rt), move |_, lane| Ok(with_layer(lane, Arc::clone(&layer))));
+
+    let busy = Busy::on(place);
+    let end = busy.commit_during_rest();
+    shortage.0.store(true, Ordering::SeqCst);
+    busy.pause(500);
+
+    assert!(busy.node.loader().finish_snapshots().now_or_never().is_some());
+    assert!(busy.loaded_end() < end);
+}
+
 // During an import, the log only grew: each image came too late for the gap between two transactions.
 #[test]
 fn snapshots_are_written_between_transactions_although_nobody_asks_for_an_image() {
-    let (busy, mut snapshots) = (Busy::new(), BTreeSet::new());
-    for _ in 0..60 {
-        busy.commit_and_pause(MANY, 15);
-        snapshots.extend(busy.node.unchecked_log().latest_snapshot().map(|id| id.end_offset));
+    for (latency, gap_ms) in [(SLOW_READS, 15), (Latency::Between(100, 200), 2)] {
+        let (busy, mut snapshots) = (Busy::on(Place::simulated(1, latency)), BTreeSet::new());
+        for _ in 0..200 {
+            busy.commit_and_pause(60, gap_ms);
+            snapshots.extend(busy.node.unchecked_log().latest_snapshot().map(|id| id.end_offset));
+        }
+        assert!(snapshots.len() > 3, "{gap_ms} ms: {snapshots:?}");
     }
-    assert!(snapshots.len() > 3, "{snapshots:?}");
 }
 
 #[test]
