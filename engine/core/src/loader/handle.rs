@@ -58,7 +58,8 @@ impl Loader {
     /// has stopped; see [`status`](Loader::status).
     ///
     /// While nobody asks for images, a busy loader makes one only about every 100 ms. This call asks for the
-    /// next one, but does not wait for it. To see a certain record, use [`wait_for`](Loader::wait_for).
+    /// next one, but does not wait for it. To see a certain record, use [`wait_for`](Loader::wait_for) before
+    /// the log is closed.
     pub fn image(&self) -> Image {
         self.demand.raise();
         self.published.with(|published| published.image.clone())

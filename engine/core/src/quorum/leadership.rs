@@ -155,8 +155,8 @@ impl Leadership {
     /// # Errors
     /// A record does not fit the [`image`](Leadership::image), such as a second topic with one name; a Kafka controller could not
     /// replay it; it begins or ends a transaction; there is no [`room`](Leadership::room) (`Retry`); or the
-    /// leadership is not [active](Leadership::activate). These refusals change nothing, and the leadership
-    /// continues.
+    /// leadership is not [active](Leadership::activate). An append without a record is refused too. These
+    /// refusals change nothing, and the leadership continues.
     pub fn append<'a, R: Into<MetadataRecord<'a>>>(
         &self,
         records: impl IntoIterator<Item = R>,
