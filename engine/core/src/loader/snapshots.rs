@@ -133,8 +133,10 @@ async fn create(log: &MetadataLog, image: &Image) -> Result<SnapshotWriter, Snap
         return log.create_lacking_snapshot(id, image.provenance().timestamp_ms).await;
     }
 
-    // A log that does not check its records knows no transactions.
-    if !log.shared().config.check_records && has_begin(log, id.end_offset).await {
+    // An image ends inside a batch only at a Begin marker. A log that does not check its records knows none.
+    if !image.provenance().is_batch_end
+        || (!log.shared().config.check_records && has_begin(log, id.end_offset).await)
+    {
         return Err(SnapshotWriteError::InsideTransaction { id, last_possible: None });
     }
     log.create_snapshot(id).await

@@ -156,6 +156,24 @@ fn snapshots_are_written_between_transactions_although_nobody_asks_for_an_image(
     }
 }
 
+// It counted as a failed write, after which no snapshot began for a minute.
+#[test]
+fn a_snapshot_on_request_during_a_transaction_does_not_delay_the_next_one() {
+    let busy = Busy::on(Place::simulated(1, Latency::Of(Op::Sync, 5_000, 5_000)));
+    let (loader, begin) = (busy.node.loader(), queued_end(&busy.leadership));
+
+    // These records need two syncs, and make a snapshot due.
+    let record = config(0, "a", Some(&"x".repeat(20_000)));
+    let commit = busy.leadership.append(vec![decode(&record); 6 * MANY]).unwrap();
+    busy.place.run(loader.replayed(begin + 2)).unwrap();
+    let refusal = busy.place.run(loader.write_snapshot()).unwrap_err();
+
+    let end = busy.place.run(commit.committed()).unwrap();
+    busy.pause(1_000);
+    assert_eq!(busy.node.unchecked_log().latest_snapshot().unwrap().end_offset, end);
+    assert_eq!(refusal.kind(), ErrorKind::Refused);
+}
+
 #[test]
 fn a_transaction_directly_after_a_snapshot_needs_no_other_one() {
     let busy = Busy::new();
