@@ -37,27 +37,15 @@ impl Contents {
 
     /// Commits what is durable on a majority of the voters.
     pub(crate) fn commit_by_majority(&mut self) {
-        if let Some(epoch) = self.replicas.as_ref().map(|replicas| replicas.epoch) {
-            self.change_replicas_and_commit(epoch, |_, _| ());
-        }
-    }
-
-    /// [`with_replicas`](Self::with_replicas), and then [`commit_by_majority`](Self::commit_by_majority).
-    pub(crate) fn change_replicas_and_commit<T>(
-        &mut self,
-        epoch: Epoch,
-        step: impl FnOnce(&mut Replicas, &[ReplicaKey]) -> T,
-    ) -> Option<T> {
+        let Some(epoch) = self.replicas.as_ref().map(|replicas| replicas.epoch) else { return };
         let own_end = self.ends().durable_end;
-        let (result, end) = self.with_replicas(epoch, |replicas, voters| {
-            (step(replicas, voters), replicas.majority_end(voters, own_end))
-        })?;
+        let end =
+            self.with_replicas(epoch, |replicas, voters| replicas.majority_end(voters, own_end)).flatten();
 
         // Without a record of this epoch, a majority could still elect a node that has other records of an older one.
         let newest = self.epochs().entries().last().filter(|newest| Epoch(newest.epoch) == epoch).copied();
         if let Some(end) = end.filter(|end| newest.is_some_and(|newest| *end > Offset(newest.start_offset))) {
             self.quorum_committed(end, end);
         }
-        Some(result)
     }
 }

@@ -104,8 +104,9 @@ impl MetadataLog {
         let contents = &self.shared().contents;
         loop {
             self.shared().check_open()?;
-            let generation = contents.with(|contents| contents.ends().generation);
-            match contents.with(|contents| validate_fetch(contents, asked))? {
+            let (generation, validity) =
+                contents.with(|contents| (contents.ends().generation, validate_fetch(contents, asked)));
+            match validity? {
                 Validity::Valid => {}
                 Validity::Diverging(end) => return Ok(FetchAnswer::Diverging(end)),
                 Validity::Snapshot(id) => return Ok(FetchAnswer::Snapshot(id)),

@@ -91,6 +91,7 @@ impl MetadataLog {
     pub(crate) fn count_fetch<E>(
         &self,
         epoch: Epoch,
+        replica: ReplicaKey,
         position: Option<EpochEnd>,
         note: impl FnOnce(&mut Replicas, &[ReplicaKey], bool, Offset) -> Result<bool, E>,
     ) -> Result<bool, E> {
@@ -99,8 +100,16 @@ impl MetadataLog {
             let is_prefix = position.is_some_and(|position| is_prefix(contents, position));
             let Ends { end, high_watermark: before, .. } = contents.ends();
 
-            let noted = contents
-                .change_replicas_and_commit(epoch, |replicas, voters| note(replicas, voters, is_prefix, end));
+            let mut is_voter = false;
+            let noted = contents.with_replicas(epoch, |replicas, voters| {
+                is_voter = voters.iter().any(|voter| voter.names(replica));
+                note(replicas, voters, is_prefix, end)
+            });
+
+            // Most fetches come from observers, which commit nothing.
+            if is_voter {
+                contents.commit_by_majority();
+            }
             let was_awaited = noted.transpose()? == Some(true);
             Ok((is_prefix, was_awaited || contents.ends().high_watermark > before))
         })?;

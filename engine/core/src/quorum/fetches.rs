@@ -172,7 +172,7 @@ fn count(term: &Term, request: &FetchRequest) -> Result<bool, Refusal> {
         Wanted::Snapshot { .. } => None,
     };
     let (at_ms, names_cluster) = (Some(term.log.now_ms()), request.cluster.id.is_some());
-    term.log.count_fetch(term.epoch, position, |replicas, voters, is_prefix, leader_end| {
+    term.log.count_fetch(term.epoch, request.replica, position, |replicas, voters, is_prefix, leader_end| {
         admit(replicas, voters, request)?;
         let report = Report { at_ms, leader_end, names_cluster, ..report_of(request.wanted, is_prefix) };
         Ok(replicas.note(voters, request.replica, report))

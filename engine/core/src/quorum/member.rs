@@ -308,21 +308,25 @@ impl Member {
     }
 
     pub(super) fn cluster(&self) -> Cluster {
-        let voters = &self.inner.static_voters;
-        let is_static_voter = voters.contains(&self.id()) && self.kraft_version() == 0;
         Cluster {
             id: self.inner.cluster_id.get(),
-            static_voters: is_static_voter.then(|| Arc::clone(voters)),
+            static_voters: self.is_static_voter().then(|| Arc::clone(&self.inner.static_voters)),
         }
+    }
+
+    fn is_static_voter(&self) -> bool {
+        self.inner.static_voters.contains(&self.id()) && self.kraft_version() == 0
     }
 
     /// As in Kafka, a request need not name its cluster.
     pub(super) fn check_cluster(&self, given: &Cluster) -> Result<(), Refusal> {
-        let own = self.cluster();
-        if differ(&given.id, &own.id) {
+        if given.id.is_some() && self.inner.cluster_id.get().is_some_and(|own| given.id != Some(own)) {
             return Err(Refusal::OtherCluster);
         }
-        if differ(&given.static_voters, &own.static_voters) {
+
+        let has_other_voters =
+            given.static_voters.as_ref().is_some_and(|set| *set != self.inner.static_voters);
+        if has_other_voters && self.is_static_voter() {
             return Err(Refusal::OtherVoterSet);
         }
         Ok(())
@@ -361,10 +365,6 @@ impl Member {
         }
         Ok(())
     }
-}
-
-fn differ<T: PartialEq>(one: &Option<T>, other: &Option<T>) -> bool {
-    one.is_some() && other.is_some() && one != other
 }
 
 impl fmt::Debug for Member {
