@@ -135,8 +135,8 @@ impl Leadership {
     ///
     /// The result never changes. Drop it before you append: while it exists, appends copy what they change.
     ///
-    /// Its end can come to lie inside a shared batch, whatever its provenance says. For a snapshot, use the
-    /// [loader](Member::loader).
+    /// A later append can join the last batch. This image then ends inside a batch, although its `is_batch_end`
+    /// is true. For a snapshot, use the [loader](Member::loader).
     ///
     /// # Errors
     /// The leadership is not [active](Leadership::activate), or over.
@@ -258,6 +258,10 @@ impl Leadership {
         &self.inner.term
     }
 
+    pub(super) fn pauses(&self) -> &Pauses {
+        &self.inner.pauses
+    }
+
     pub(super) fn commit_of(&self, end: Offset) -> Commit {
         Commit { term: self.term().clone(), end, pauses: Arc::clone(&self.inner.pauses) }
     }
@@ -337,7 +341,8 @@ impl Commit {
     /// shows them after its [`wait_for`](crate::loader::Loader::wait_for).
     ///
     /// If the records are committed already, the wait sometimes sleeps for a moment, so that a loop of appends
-    /// lets your other tasks and timers run. `now_or_never` always has such a result at once.
+    /// lets your other tasks and timers run. `now_or_never`, called directly on this future, has such a result
+    /// at once.
     ///
     /// # Errors
     /// The leadership has ended first, or the log is closed or fenced. **The outcome is unknown**: the next leader may commit the records or

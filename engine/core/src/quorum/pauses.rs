@@ -1,4 +1,4 @@
-//! Keeps a loop of appends from starving its runtime, if each of its commits is ready at once.
+//! Keeps a loop of appends from starving its runtime, if its commits, or its room, are always ready.
 //!
 //! Such a loop sleeps for a moment now and then. A task that only wakes itself would not do: tokio looks at its
 //! timers and sockets only when it is idle, or after 61 polls.
@@ -15,7 +15,7 @@ const READY_WAITS_PER_PAUSE: u32 = 8;
 /// So the pauses take little of the time of a caller that awaits thousands of finished commits.
 const TIME_BETWEEN_PAUSES: Duration = Duration::from_millis(5);
 
-/// All commits of a leadership share one.
+/// All waits of a leadership share one.
 #[derive(Debug, Default)]
 pub(super) struct Pauses(Mutex<LastPause>);
 
@@ -37,12 +37,19 @@ impl Pauses {
         })
         .await;
 
-        // Without a leadership, a loop of appends ends by itself.
-        let rt = term.log.rt();
-        if may_pause && self.count_ready_wait(rt.monotonic()) && term.check().is_ok() {
-            rt.sleep(PAUSE).await;
+        if may_pause {
+            self.sleep_if_due(term).await;
         }
         result
+    }
+
+    /// To be called for each wait that may give the runtime no idle moment.
+    pub(super) async fn sleep_if_due(&self, term: &Term) {
+        // Without a leadership, a loop of appends ends by itself.
+        let rt = term.log.rt();
+        if self.count_ready_wait(rt.monotonic()) && term.check().is_ok() {
+            rt.sleep(PAUSE).await;
+        }
     }
 
     /// Returns true if a pause is due.

@@ -9,7 +9,8 @@ impl Leadership {
     /// Waits until there is room for an [`append`](Leadership::append): fewer than
     /// [`uncommitted_records_max`](crate::LogConfig::uncommitted_records_max) records wait for their commit,
     /// and the [queue of the disk](crate::LogConfig::queue_bytes_max) is at most half full. Call it before
-    /// each append whose commit you do not await. It also lets your other tasks run, such as the loop.
+    /// each append whose commit you do not await. It also lets your timers and other tasks run, such as the
+    /// loop.
     ///
     /// It reserves nothing. If another thread is faster, or the append is larger than the rest of the queue,
     /// that fails with `Retry`. Then wait here again.
@@ -21,8 +22,10 @@ impl Leadership {
     /// Dropping the future changes nothing.
     #[doc(alias = "backpressure")]
     pub async fn room(&self) -> Result<(), EngineError> {
+        // The other tasks run before the check, because they can use the room up.
         let term = self.term();
         let_others_run().await;
+        self.pauses().sleep_if_due(term).await;
 
         loop {
             // The followers can commit a record before the sync of the leader, which alone frees the queue.

@@ -2,11 +2,11 @@
 
 use super::records::{config, decode};
 use crate::member::nodes::*;
-use crate::support::Place;
+use crate::support::{Place, Way};
 use futures_util::FutureExt;
 use futures_util::future::{Either, select};
 use kraftlog::Isolation;
-use kraftlog::codecs::batch::Batches;
+use kraftlog::codecs::batch::{Batch, Batches};
 use kraftlog::prelude::*;
 use kraftlog_io::sim::Latency;
 use std::pin::pin;
@@ -14,6 +14,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, Wake, Waker};
 use std::time::Duration;
+use tokio::task::{LocalSet, spawn_local};
 
 #[derive(Default)]
 struct Task {
@@ -58,6 +59,26 @@ fn appends_that_wait_together_share_a_batch_up_to_its_limit_and_keep_their_offse
     let ends = commits.map(|commit| place.run(commit.committed()).unwrap().0 - first.0);
     assert_eq!(ends, [1, 3, 12, 20, 21, 41, 44, 47]);
     assert_eq!(records_in_batches(&place, &node, first), [20, 1, 20, 6]);
+}
+
+// `--at TIME` must not keep a record that is later than that time.
+#[test]
+fn a_shared_batch_has_the_time_of_its_last_append() {
+    let place = Place::simulated(1, Latency::Between(10_000, 10_000));
+    let (node, leadership) = only_leader(&place, |_| {});
+
+    // The second and the third append wait for the sync of the first one.
+    let [_, (second_ms, _), (third_ms, commit)] = [(); 3].map(|()| {
+        work(&place, 2);
+        (place.rt.now().as_millis() as i64, append(&leadership, 1))
+    });
+    assert!(second_ms < third_ms);
+    assert_eq!(leadership.image().unwrap().provenance().timestamp_ms, third_ms);
+
+    let end = place.run(commit.committed()).unwrap();
+    let read = place.run(node.unchecked_log().read(end - 1, Isolation::Committed, 1)).unwrap();
+    let header = *Batch::parse(&read.bytes).unwrap().header();
+    assert_eq!((header.records_count, header.max_timestamp), (2, third_ms));
 }
 
 #[test]
@@ -106,7 +127,58 @@ fn the_markers_of_a_transaction_share_no_batch() {
 
 // Some clients waited for more than a second, while another one appended in a loop.
 #[test]
-fn a_loop_of_commits_that_are_ready_at_once_lets_the_other_tasks_run() {
+fn a_timer_of_tokio_ends_beside_a_loop_of_appends_that_never_has_to_wait() {
+    // tokio looks at its timers after 61 polls in any case.
+    const APPENDS_MAX: usize = 50;
+
+    for awaits_commit in [true, false] {
+        let place = Place::new(Way::Portable);
+        let (node, leadership) = only_leader(&place, |_| {});
+        let tokio = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
+
+        let appends = async move {
+            let timer = spawn_local(tokio::time::sleep(Duration::from_millis(1)));
+            for _ in 0..APPENDS_MAX {
+                let (commit, until) =
+                    (append(&leadership, 1), place.rt.monotonic() + Duration::from_millis(2));
+                let is_committed = || node.ends().high_watermark == queued_end(&leadership);
+                while !is_committed() || place.rt.monotonic() < until {
+                    std::thread::yield_now();
+                }
+
+                if awaits_commit {
+                    commit.committed().await.unwrap();
+                } else {
+                    leadership.room().await.unwrap();
+                }
+            }
+
+            assert!(timer.is_finished(), "awaits_commit: {awaits_commit}");
+            node.close().await.unwrap();
+        };
+        LocalSet::new().block_on(&tokio, async { spawn_local(appends).await.unwrap() });
+    }
+}
+
+#[test]
+fn a_commit_that_had_to_wait_does_not_pause_too() {
+    let place = Place::simulated(1, Latency::Between(1_000, 1_000));
+    let (_node, leadership) = only_leader(&place, |_| {});
+    let waker = Waker::from(Arc::new(Task::default()));
+    let context = &mut Context::from_waker(&waker);
+
+    for _ in 0..20 {
+        let commit = append(&leadership, 1);
+        let mut wait = pin!(commit.committed());
+        assert!(wait.as_mut().poll(context).is_pending());
+
+        work(&place, 100);
+        assert!(wait.poll(context).is_ready());
+    }
+}
+
+#[test]
+fn only_some_commits_that_are_ready_at_once_pause() {
     let place = Place::simulated(1, Latency::Between(1, 20));
     let (node, leadership) = only_leader(&place, |_| {});
     let task = Arc::new(Task::default());
