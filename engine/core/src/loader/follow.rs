@@ -76,7 +76,7 @@ impl LoaderLane {
     async fn apply_all(&self) -> Result<Infallible, LoadError> {
         let (mut replay, mut state) = (self.log.replay(None).offering_snapshots(), State::default());
         // Under constant load, a replay may never catch up. So it is enough to reach what was committed
-        // when the work on this image began.
+        // when the work on this image began. That part must be durable here, because a fence hides the rest.
         let mut goal = self.log.high_watermark();
         let (rt, mut working_since) = (self.log.rt(), None);
         loop {
@@ -86,7 +86,7 @@ impl LoaderLane {
                 _ => None,
             };
             if of_log.is_some() && working_since.is_none() {
-                (goal, working_since) = (self.log.high_watermark(), Some(rt.monotonic()));
+                (goal, working_since) = (goal.max(self.log.ends().committed()), Some(rt.monotonic()));
             }
 
             self.advance_to(&step, &mut state)?;

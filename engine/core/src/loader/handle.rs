@@ -57,8 +57,8 @@ impl Loader {
     /// The newest image. It is empty until the loader has read all that was committed at its start, and stays the same after the loader
     /// has stopped; see [`status`](Loader::status).
     ///
-    /// While nobody asks for images, a busy loader makes one only about every 100 ms. This call asks for the
-    /// next one, but does not wait for it. To see a certain record, use [`wait_for`](Loader::wait_for) before
+    /// While nobody asks for images, a busy loader waits up to 100 ms between two of them. This call asks for
+    /// the next one, but does not wait for it. To see a certain record, use [`wait_for`](Loader::wait_for) before
     /// the log is closed.
     pub fn image(&self) -> Image {
         self.demand.raise();

@@ -32,7 +32,7 @@ const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(60);
 pub(super) fn begin_if_due(log: &MetadataLog, published: &Arc<Observed<Published>>) {
     let Published { image, replayed, written, begin_batch, .. } = published.view();
     let is_paused = match written {
-        // This ends with the transaction.
+        // This refusal is no disk error, and ends with the transaction.
         Some((_, Err(LoadError::Snapshot(SnapshotWriteError::InsideTransaction { .. })))) => false,
         Some((at, Err(_))) => log.rt().monotonic() < at + PAUSE_AFTER_FAILURE,
         _ => false,

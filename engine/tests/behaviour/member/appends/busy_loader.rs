@@ -143,6 +143,41 @@ fn the_last_snapshots_do_not_wait_for_a_loader_that_repeats_a_read() {
     assert!(busy.loaded_end() < end);
 }
 
+// The loader woke with a goal that the fence had hidden, and published nothing before it.
+#[test]
+fn after_a_fence_the_last_image_has_the_durable_commits_of_the_rest() {
+    let place = Place::simulated(1, SLOW_READS);
+    let (faulty, faults) = place.faulty();
+    let node = voter(&faulty, 1, 3);
+    place.run(node.close()).unwrap();
+
+    let uncached = builder(&faulty, node.config().clone()).log_options(|log| log.tail_cache_bytes_max = 1000);
+    let node = place.run(uncached.start()).unwrap();
+    let [two, three] = &[2, 3].map(|id| voter(&place.another(), id, 3));
+    let leadership = place.run(lead(&node, &[two, three]));
+    let busy = Busy { place, node, leadership };
+    busy.pause(200);
+
+    let record = config(0, "a", Some(&"x".repeat(20_000)));
+    for (records, ms) in [(MANY, 20), (MANY, 20), (1, 5)] {
+        let _ = busy.leadership.append(vec![decode(&record); records]).unwrap();
+        [two, three].into_iter().for_each(|other| busy.place.run(catch_up(&busy.node, other)));
+        busy.pause(ms);
+    }
+    let durable_end = queued_end(&busy.leadership);
+
+    // The followers commit one more record while the leader writes it. Then that write fails.
+    let release = delay_next_append(&faults);
+    let last = busy.leadership.append([topic("last")]).unwrap();
+    busy.place.run(while_fetching(&busy.node, &[two, three], last.committed())).unwrap();
+    faults.sync_fails.store(true, Ordering::SeqCst);
+    release();
+
+    busy.pause(500);
+    assert!(busy.node.ends().is_fenced);
+    assert_eq!(busy.loaded_end(), durable_end);
+}
+
 // During an import, the log only grew: each image came too late for the gap between two transactions.
 #[test]
 fn snapshots_are_written_between_transactions_although_nobody_asks_for_an_image() {

@@ -88,6 +88,11 @@ impl<'a> History<'a> {
                 options.batch_bytes_max = BATCH_BYTES_MAX;
                 options.uncommitted_records_max = 200;
                 options.queue_bytes_max = 12_000;
+
+                // Only a loader that reads from the disk needs simulated time, and so rests.
+                if seed % 4 >= 2 {
+                    options.tail_cache_bytes_max = 0;
+                }
             });
             place.run(limited.start()).unwrap()
         });
