@@ -34,7 +34,7 @@ pub enum SourceError {
     EndsBeforeTime { last: Offset, time_ms: i64 },
     /// A part of a batch can be a part of one request, such as a short retention without the policy that came with it.
     #[error(
-        "the offsets {} to {} are one batch, and the cluster never had only a part of it; name its last offset, or the one before it",
+        "the offsets {} to {} are one batch, and a part of it can be a part of one request; name its last offset, or the one before it",
         batch.start, batch.end - 1
     )]
     #[non_exhaustive]
@@ -63,7 +63,7 @@ impl<'a> Revert<'a> {
     /// with the plan.
     ///
     /// # Errors
-    /// [`SourceError`], if the cluster never had this state, if it may not be the one that the caller means, or if its cluster is not known.
+    /// [`SourceError`], if this state can have only a part of a request, if it may not be the one that the caller means, or if its cluster is not known.
     pub fn from_state(
         state: &'a State,
         destination: Destination<'a>,

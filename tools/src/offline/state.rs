@@ -55,7 +55,7 @@ pub struct State {
     pub doubts: Vec<Finding>,
     /// From `meta.properties`. A single file has none.
     pub cluster_id: Option<String>,
-    /// The offsets of the batch, if the point is inside one. The cluster never had such a state.
+    /// The offsets of the batch, if the point is inside one. Such a state can have only a part of a request.
     pub split_batch: Option<Range<Offset>>,
     /// True if that batch adds or removes an ACL.
     pub(crate) split_batch_has_acls: bool,

@@ -296,7 +296,7 @@ pub enum RestoreError {
     )]
     PointInsideCreation { topic: String, batch: Range<Offset> },
     #[error(
-        "the point is inside a change of ACLs, and that state may grant access that the cluster never granted; use --at {} for the state before that batch, or --at {} for the state after it",
+        "the point may be inside a change of ACLs, because its state may grant access that neither end of its batch grants; use --at {} for the state before that batch, and repeat the good changes that kraftlog history shows in it, or use --at {} for the state after it",
         batch.start - 1, batch.end - 1
     )]
     PointInsideAclChange { batch: Range<Offset> },

@@ -77,7 +77,7 @@ pub enum RestoreWarning {
     /// The operator has chosen outcomes that differ from what the coordinators have last recorded.
     #[non_exhaustive]
     ChoiceAgainstCoordinator { transactions: Vec<FittedTransaction> },
-    /// The point is inside the batch with these offsets. The cluster never had that state, which can have a part of one request.
+    /// The point is inside the batch with these offsets. That state can have only a part of a request.
     #[non_exhaustive]
     PointInsideBatch { batch: Range<Offset> },
 }

@@ -25,7 +25,7 @@ pub(super) fn of_source(error: &SourceError, args: &RevertArgs) -> Failure {
             let before = batch.start - 1;
             let last = batch.end - 1;
             let text = format!(
-                "has one batch from offset {} to {last}, and the cluster never had only a part of it. Use --at {last} for the state after it, or --at {before} for the state before it",
+                "has one batch from offset {} to {last}, and a part of it can be a part of one request. Use --at {last} for the state after it, or --at {before} for the state before it",
                 batch.start
             );
             ("PointInBatch", text)
