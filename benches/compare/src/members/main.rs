@@ -3,6 +3,7 @@
 //! `README.md` has the commands, and explains the rows.
 #![forbid(unsafe_code)]
 
+mod raft_network;
 mod raft_node;
 mod raft_quorum;
 mod raft_writer;

@@ -3,15 +3,14 @@
 //! All proposals that wait share one message and one write. The leader sends them before it writes, so all
 //! nodes sync in parallel. Entries are read from memory. No message is lost, so there are no timers.
 
+use crate::raft_network::{Input, Network};
 use crate::raft_writer::Job;
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::uuid::Uuid;
 use raft::prelude::{Config, Entry, Message, MessageType, RawNode, Storage};
 use raft::storage::MemStorage;
 use std::collections::{HashMap, VecDeque};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::mpsc::Receiver;
 use tokio::sync::oneshot;
 
 pub(crate) const LEADER: u64 = 1;
@@ -27,54 +26,12 @@ pub(crate) struct Partition {
     pub(crate) epoch: u32,
 }
 
-pub(crate) enum Input {
-    /// The data of an entry. The answer comes when the leader has applied it.
-    Proposal(Vec<u8>, oneshot::Sender<()>),
-    Message(Message),
-    /// The writes up to the `Ready` with this number are done.
-    Persisted(u64),
-    /// The leader tells its followers what is committed.
-    Heartbeat,
-    Stop,
-}
-
-/// The inbox of each node, and the last index that it has applied.
-pub(crate) struct Network {
-    inboxes: Vec<Sender<Input>>,
-    applied: Vec<AtomicU64>,
-}
-
 pub(crate) struct Node<'a> {
     raw: RawNode<MemStorage>,
     network: &'a Network,
     state: State,
     /// The clients that wait, in the order of their entries.
     answers: VecDeque<oneshot::Sender<()>>,
-}
-
-impl Network {
-    pub(crate) fn new(nodes: usize) -> (Arc<Network>, Vec<Receiver<Input>>) {
-        let (inboxes, receivers) = (0..nodes).map(|_| channel()).unzip();
-        let applied = (0..nodes).map(|_| AtomicU64::new(0)).collect();
-        (Arc::new(Network { inboxes, applied }), receivers)
-    }
-
-    pub(crate) fn ids(&self) -> impl Iterator<Item = u64> {
-        1..=self.inboxes.len() as u64
-    }
-
-    pub(crate) fn applied(&self) -> impl Iterator<Item = u64> {
-        self.applied.iter().map(|index| index.load(Relaxed))
-    }
-
-    /// A node that has stopped gets nothing.
-    pub(crate) fn send(&self, to: u64, input: Input) {
-        let _ = self.inboxes[to as usize - 1].send(input);
-    }
-
-    pub(crate) fn deliver(&self, messages: Vec<Message>) {
-        messages.into_iter().for_each(|message| self.send(message.to, Input::Message(message)));
-    }
 }
 
 impl<'a> Node<'a> {
@@ -152,7 +109,7 @@ impl<'a> Node<'a> {
             partition.epoch += 1;
         }
 
-        self.network.applied[self.raw.raft.id as usize - 1].store(entry.index, Relaxed);
+        self.network.set_applied(self.raw.raft.id, entry.index);
         if let Some(answer) = self.answers.pop_front() {
             let _ = answer.send(());
         }

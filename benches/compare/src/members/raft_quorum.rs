@@ -1,7 +1,8 @@
 //! A quorum of raft-rs with a thread for each node. Its clients are the same tasks as ours, with the same
 //! records.
 
-use crate::raft_node::{Input, LEADER, Network, Node, State};
+use crate::raft_network::{Input, Network};
+use crate::raft_node::{LEADER, Node, State};
 use crate::raft_writer::{self, Writes};
 use kraftlog_benches::quorum::{Length, Load, Row, Turn};
 use kraftlog_benches::runtime::Runtime;

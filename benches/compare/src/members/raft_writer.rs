@@ -1,6 +1,6 @@
 //! The durable log of a node of raft-rs: a raft-engine of its own, without compression.
 
-use crate::raft_node::{Input, Network};
+use crate::raft_network::{Input, Network};
 use kraftlog_benches::place::must;
 use raft::prelude::{Entry, HardState, Message};
 use raft_engine::{Config, Engine, LogBatch, MessageExt, ReadableSize};

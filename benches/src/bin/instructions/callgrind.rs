@@ -34,7 +34,7 @@ pub(crate) fn instructions(name: &str) -> Vec<u64> {
     let program = must(std::env::current_exe(), "this program".as_ref());
     let output = Command::new("valgrind")
         .args(["--tool=callgrind", "--toggle-collect=*::counted*"])
-        .args(["--dump-after=instructions::work::counted", "--combine-dumps=yes"])
+        .args(["--dump-after=instructions::counting::counted", "--combine-dumps=yes"])
         .arg(format!("--callgrind-out-file={}", details.display()))
         .arg(&program)
         .args([RUN, name])

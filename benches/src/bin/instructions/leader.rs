@@ -1,6 +1,6 @@
 //! The work of an only voter, from `Leadership::append` until its loader has the records.
 
-use crate::work::{count, counted, nothing};
+use crate::counting::{count, counted, nothing};
 use kraftlog_benches::crowd::Crowd;
 use kraftlog_benches::one_thread::OnlyVoter;
 use kraftlog_benches::quorum::{Load, Mix};

@@ -12,6 +12,7 @@
 
 mod baseline;
 mod callgrind;
+mod counting;
 mod leader;
 mod work;
 

@@ -1,6 +1,7 @@
 //! The work whose instructions are counted. Each one prepares its input, runs once, and then runs again inside
-//! [`counted`].
+//! [`counted`](crate::counting::counted).
 
+use crate::counting::{count, nothing};
 use crate::leader::{BATCH, EACH, TOGETHER, commit_and_load, each_type_beside};
 use kraftlog::{MetadataLog, Ticket};
 use kraftlog_benches::input::{Records, TIMESTAMP, batch_of};
@@ -48,20 +49,6 @@ pub(crate) const SIZES: [(&str, Work); 2] = [
     ("commit and load a record of each type beside 1000", || each_type_beside(1_000)),
     ("commit and load a record of each type beside 100000", || each_type_beside(100_000)),
 ];
-
-/// Runs the work twice, each time with a new input, and counts the second run. The first one fills caches and detects the CPU.
-pub(crate) fn count<I>(mut prepare: impl FnMut() -> I, mut work: impl FnMut(I)) {
-    work(prepare());
-    let mut input = Some(prepare());
-    counted(&mut || input.take().into_iter().for_each(&mut work));
-}
-
-/// The name of this function is an argument of callgrind. It must stay a function of its own, and return after the work.
-#[inline(never)]
-pub(crate) fn counted(work: &mut dyn FnMut()) {
-    work();
-    black_box(());
-}
 
 fn decode() {
     let batches = Records::topics(RECORD_BYTES).batches();
@@ -135,8 +122,6 @@ fn load() {
         black_box(subject::load(&checkpoint.path));
     });
 }
-
-pub(crate) fn nothing() {}
 
 /// Its path has the same length on every machine, unless `TMPDIR` is set. The file system may be in memory, because the work of the
 /// kernel is not counted.
