@@ -11,7 +11,7 @@ use kraftlog_codecs::uuid::Uuid;
 
 #[derive(Default)]
 pub(crate) struct Undo {
-    /// The state before the step.
+    /// The state before the step. A clone of its topics would make each change of a partition copy its path.
     without_topics: Option<State>,
     /// The topics before the first record of topics that is no partition change.
     topics: Option<Topics>,

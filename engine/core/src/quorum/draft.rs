@@ -120,7 +120,7 @@ impl Draft {
         Offset(self.image().provenance().end_offset)
     }
 
-    /// With a `copy` of the editor, only that changes.
+    /// With a `copy` of the editor, this is a dry run: the index returns to the claims of the real image.
     fn apply(
         &mut self,
         copy: Option<&mut Editor>,

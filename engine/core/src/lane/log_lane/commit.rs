@@ -19,7 +19,8 @@
 //! | | sleep until they are back | yields take too long | 8 tasks on busy processors |
 //! | memory | the caller's buffer | above 1 KiB | |
 //! | | a block (`small_batches.rs`) | up to 1 KiB | 1,100 tasks |
-//! | | a batch (`shared_batches.rs`) | small appends of a `Leadership` | 64 tasks of a `Member` |
+//! | batch | its own | by default | |
+//! | | shared (`shared_batches.rs`) | small appends of a `Leadership` | 64 tasks of a `Member` |
 //! | readers get it | after the sync | there is no [`Watch`](crate::Watch) | 8 tasks |
 //! | | during the write | `RWF_DSYNC` is possible, and it fits the tail cache | one task, three voters |
 //! | | between write and `fdatasync` | otherwise | |

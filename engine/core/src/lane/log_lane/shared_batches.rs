@@ -11,10 +11,10 @@ use crate::values::outcome::append::Appended;
 use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions, HEADER_BYTES, patch_offset_and_epoch};
 use std::collections::VecDeque;
 
-/// A record has more than 8 bytes, so these hold fewer than 8,192. In a shared batch, the offset delta and the
-/// length of a record then grow by at most one byte each.
+/// A record has more than 8 bytes, so 64 KiB hold fewer than 8,192 records. In a shared batch, the offset delta
+/// and the length of a record then grow by at most one byte each.
 const SHARED_BYTES_MAX: usize = 64 << 10;
-/// These records grow by less than the header that they save, so a group stays within its limits.
+/// 30 records grow by at most 60 bytes, which is less than their header. So a group stays within its limits.
 const APPEND_RECORDS_MAX: i32 = HEADER_BYTES as i32 / 2;
 
 /// Joins neighbours among the first `count` operations, which are appends. Returns how many are left of them.
