@@ -17,14 +17,14 @@ pub(super) async fn refuse_half_created_topic(
     image: &Image,
     batch: &Range<Offset>,
 ) -> Result<(), RestoreError> {
-    let mut empty = image.topics().iter_by_name().filter(|topic| topic.partition_count() == 0).peekable();
-    if empty.peek().is_none() {
+    let empty = Vec::from_iter(image.topics().iter_by_name().filter(|topic| topic.partition_count() == 0));
+    if empty.is_empty() {
         return Ok(());
     }
 
     // A program can create a topic without partitions.
     let before = state_before(disk, dir, batch.start).await?.unwrap_or_default();
-    match empty.find(|topic| before.topics().by_id(topic.id()).is_none()) {
+    match empty.iter().find(|topic| before.topics().by_id(topic.id()).is_none()) {
         Some(topic) => {
             Err(RestoreError::PointInsideCreation { topic: topic.name().to_owned(), batch: batch.clone() })
         }
