@@ -16,7 +16,10 @@ fn small_retention() -> World {
 
 #[test]
 fn single_runs_write_snapshots_and_remove_the_log_before_them() {
+    // With less, a snapshot at the log end can replace each batch, and the next run then saves the state.
     let mut world = small_retention();
+    world.config.log.retention_bytes = Some(12_000);
+
     for _ in 0..4 {
         world.quorum.grow(20);
         world.catch_up();
@@ -123,7 +126,7 @@ fn once_does_not_succeed_with_a_damaged_file() {
     let mut world = small_retention();
     world.config.log.retention_bytes = Some(20_000);
     for _ in 0..6 {
-        world.quorum.grow(17);
+        world.quorum.grow(16);
         world.catch_up();
     }
     world.config.log.retention_bytes = None;
