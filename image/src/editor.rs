@@ -79,7 +79,7 @@ impl Editor {
     }
 
     /// Takes one window of records.
-    fn prefetch<'a>(&self, values: &mut dyn Iterator<Item = &'a [u8]>) {
+    fn prefetch(&self, values: &mut dyn Iterator<Item = &[u8]>) {
         let ids = |value| with_change(value, |change| (change.topic_id, change.partition_id));
         self.image.state.topics.touch(values.take(WINDOW).filter_map(ids));
     }

@@ -49,7 +49,8 @@ impl Cluster {
 
         let Some(node) = node.filter(|node| node.runs()) else { return };
         match self.rng.u32(..6000) {
-            0 => self.fill_disk(&node),
+            // The simulated disk has no prepared space, so a write in one step would fail, and fence the log.
+            0 | 90 if !node.writes.prefers_one_step => self.fill_disk(&node),
             1..80 => self.free_disk(id),
             80..85 => node.spawn(Task::Vote, election::campaign),
             85..90 => self.end_all_timers(),

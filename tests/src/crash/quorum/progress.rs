@@ -171,6 +171,9 @@ impl Cluster {
             }
             _ => {
                 node.event("disk full for ever", "");
+                if node.writes.prefers_one_step {
+                    self.world.ledger.borrow_mut().allow_fence(node.id);
+                }
                 return self.fill_disk(node);
             }
         };

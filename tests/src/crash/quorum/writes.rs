@@ -17,7 +17,7 @@ pub(super) struct Writes {
     unseen: Mutex<Vec<Bytes>>,
     fault: OnceLock<DiskFault>,
     /// Followers can then have a batch before their leader has written it, as in prepared space of a real disk.
-    prefers_one_step: bool,
+    pub(super) prefers_one_step: bool,
 }
 
 impl Writes {
