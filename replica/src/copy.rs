@@ -13,8 +13,8 @@ use kraftlog_core::image::Image;
 use kraftlog_core::node::Node;
 use kraftlog_core::snapshot::{SnapshotBytes, SnapshotReceiveError, SnapshotReceiver, SnapshotWriteError};
 use kraftlog_core::{
-    AppendError, EpochEnd, ErrorKind, FetchAnswer, FetchError, FetchOutcome, Isolation, Leader, LogConfig,
-    MetadataLog, Offset, OpenReport, TruncateError,
+    AppendError, DeleteError, EpochEnd, ErrorKind, FetchAnswer, FetchError, FetchOutcome, Isolation, Leader,
+    LogConfig, MetadataLog, Offset, OpenReport, TruncateError,
 };
 use std::sync::Arc;
 
@@ -96,6 +96,18 @@ impl MetadataCopy {
             self.recorded = committed;
         }
         Ok(())
+    }
+
+    /// Removes what is older than the retention, unless a conflict keeps the records.
+    pub(crate) async fn clean(&self) -> Result<(), ObserveError> {
+        if self.log.conflict().is_some() {
+            return Ok(());
+        }
+        match self.log.clean().await {
+            // The loader can meet a conflict meanwhile.
+            Ok(_) | Err(DeleteError::Conflict(_)) => Ok(()),
+            Err(cause) => Err(ObserveError::storage(cause.kind(), cause)),
+        }
     }
 
     /// Removes the file of an unfinished snapshot.

@@ -179,6 +179,11 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
             (self.notify)(Notice::Following { leader, address });
         }
         let is_caught_up = session.is_caught_up(&state);
+        // A single run cleans before the loader has a snapshot at the log end. So the newest batches usually
+        // stay in the log, and the next run can compare them.
+        if self.config.once && is_caught_up {
+            copy.clean().await?;
+        }
         images.update(is_caught_up, &mut self.notify).await?;
         // The next run reports the changes from here on, so they are reported first.
         copy.record_committed().await?;

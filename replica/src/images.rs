@@ -155,12 +155,8 @@ impl Images {
         }
     }
 
-    /// Does what would happen in the background of a longer run.
+    /// Writes the snapshots that a longer run would write in the background.
     pub(crate) async fn finish(&mut self, notify: &mut impl FnMut(Notice<'_>)) -> Result<(), ObserveError> {
-        // In this order, the newest batches usually stay in the log, and the next run can compare them.
-        if self.log.conflict().is_none() {
-            self.log.clean().await.map_err(|cause| ObserveError::storage(cause.kind(), cause))?;
-        }
         self.loader.finish_snapshots().await;
         self.update(false, notify).await
     }

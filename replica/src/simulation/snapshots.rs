@@ -8,7 +8,10 @@ use kraftlog_core::codecs::metadata::RegisterBrokerRecord;
 use kraftlog_core::{ErrorKind, NodeId, Offset, RetentionHold};
 
 fn small_retention() -> World {
-    let mut world = World::new(1);
+    with_small_retention(World::new(1))
+}
+
+fn with_small_retention(mut world: World) -> World {
     world.config.log.snapshot_every_bytes = 500;
     world.config.log.retention_bytes = Some(5000);
     world
@@ -16,16 +19,15 @@ fn small_retention() -> World {
 
 #[test]
 fn single_runs_write_snapshots_and_remove_the_log_before_them() {
-    // With less, a snapshot at the log end can replace each batch, and the next run then saves the state.
-    let mut world = small_retention();
-    world.config.log.retention_bytes = Some(12_000);
-
-    for _ in 0..4 {
-        world.quorum.grow(20);
-        world.catch_up();
+    for seed in 1..=10 {
+        let mut world = with_small_retention(World::new(seed));
+        for _ in 0..4 {
+            world.quorum.grow(20);
+            world.catch_up();
+        }
+        assert!(check(&world.disk, &world.quorum).start.0 > 80, "seed {seed}");
+        assert_eq!(world.notices, ["metadata.version"; 4], "seed {seed}");
     }
-    assert!(check(&world.disk, &world.quorum).start.0 > 80);
-    assert_eq!(world.notices, ["metadata.version"; 4]);
 }
 
 /// An unknown type, frame version, tagged field, and metadata.version.
