@@ -14,7 +14,6 @@ use std::ops::Range;
 
 /// A larger answer is not copied under the lock of the log, and not kept.
 const KEPT_ANSWER_BYTES_MAX: usize = 32 << 10;
-const NEAR_END_BATCHES: usize = 16;
 
 /// One checked batch of the log.
 #[derive(Debug, Clone)]
@@ -87,7 +86,7 @@ impl RecentBatches {
             return None;
         }
 
-        let first = self.index_of(from);
+        let first = self.batches.partition_point(|batch| batch.next <= from);
         let (mut end, mut bytes) = (first, 0);
         for batch in self.batches.range(first..) {
             if batch.next > limit || (bytes + batch.bytes.len() > bytes_max && end > first) {
@@ -100,16 +99,6 @@ impl RecentBatches {
             return Some(vec![self.one_piece(first..end, bytes)]);
         }
         Some(self.pieces(first..end))
-    }
-
-    /// The batch that contains this offset. Most readers need only the last few, which a binary search finds last.
-    fn index_of(&self, offset: Offset) -> usize {
-        let near_end =
-            self.batches.iter().rev().take(NEAR_END_BATCHES).position(|batch| batch.base <= offset);
-        match near_end {
-            Some(later) => self.batches.len() - 1 - later,
-            None => self.batches.partition_point(|batch| batch.next <= offset),
-        }
     }
 
     /// Followers at the log end ask for the same batches, or for the last ones of them. So they get one buffer.

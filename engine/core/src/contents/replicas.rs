@@ -321,6 +321,6 @@ impl Replicas {
     }
 }
 
-fn voter_of(voters: &[ReplicaKey], replica: ReplicaKey) -> Option<ReplicaKey> {
+pub(crate) fn voter_of(voters: &[ReplicaKey], replica: ReplicaKey) -> Option<ReplicaKey> {
     voters.iter().copied().find(|voter| voter.names(replica))
 }

@@ -1,7 +1,7 @@
 //! The steps that a `Leadership` needs of its log: whether it lasts, its replicas, and its waits.
 
 use crate::contents::log::{Contents, Ends};
-use crate::contents::replicas::Replicas;
+use crate::contents::replicas::{Replicas, voter_of};
 use crate::log::fetch::validate_fetch;
 use crate::log::handle::MetadataLog;
 use crate::values::election::{ReplicaKey, distinct_voters};
@@ -102,7 +102,7 @@ impl MetadataLog {
 
             let mut is_voter = false;
             let noted = contents.with_replicas(epoch, |replicas, voters| {
-                is_voter = voters.iter().any(|voter| voter.names(replica));
+                is_voter = voter_of(voters, replica).is_some();
                 note(replicas, voters, is_prefix, end)
             });
 

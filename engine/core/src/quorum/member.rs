@@ -320,7 +320,7 @@ impl Member {
 
     /// As in Kafka, a request need not name its cluster.
     pub(super) fn check_cluster(&self, given: &Cluster) -> Result<(), Refusal> {
-        if given.id.is_some() && self.inner.cluster_id.get().is_some_and(|own| given.id != Some(own)) {
+        if given.id.as_ref().is_some_and(|id| self.inner.cluster_id.get().is_some_and(|own| own != *id)) {
             return Err(Refusal::OtherCluster);
         }
 
