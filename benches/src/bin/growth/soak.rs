@@ -73,12 +73,11 @@ async fn soak(quorum: &Quorum, row: Row, dir: &Path, seconds: u64) -> Result<(),
         }
     }
 
-    if quorum.members().any(|member| member.metrics().segments_removed() == 0) {
-        println!("A voter has removed no segment yet, so only a longer run can show level disk space.");
-    }
     // A log frees its space in whole segments.
     let segments_mib = row.voters as u64 * (LogConfig::default().segment_bytes_max >> 20);
-    check_level("memory", &memory, MEMORY_ALLOWANCE_MIB).and(check_level("disk space", &disk, segments_mib))
+    check_level("memory", &memory, MEMORY_ALLOWANCE_MIB)
+        .and(check_level("disk space", &disk, segments_mib))
+        .and(check_removals(quorum))
 }
 
 /// Returns only after a failure.
@@ -114,6 +113,18 @@ fn check_level(what: &str, samples_mib: &[u64], allowance_mib: u64) -> Result<()
 
     println!("peak of {what}: {first} MiB in the first half, {second} MiB in the second; limit {limit} MiB");
     if second <= limit { Ok(()) } else { Err(format!("{what} has not become level")) }
+}
+
+/// Until the first removal, the allowance hides any growth of the disk space.
+fn check_removals(quorum: &Quorum) -> Result<(), String> {
+    match quorum.members().find(|member| member.metrics().segments_removed() == 0) {
+        Some(member) => Err(format!(
+            "node {} has removed no segment, so level disk space is not shown; \
+             run for longer, or on an idle machine",
+            member.id()
+        )),
+        None => Ok(()),
+    }
 }
 
 #[cfg(test)]
