@@ -127,6 +127,7 @@ impl Draft {
         records: &Encoded,
         rules: impl Rules,
     ) -> Result<(), EngineError> {
+        debug_assert!(self.owners.is_settled(), "the last append has left claims that may not hold");
         let applied = copy.unwrap_or(&mut self.editor).apply(records.values(), |image, record| {
             rules(image, &self.owners, record).map(|()| self.owners.note(image, record))
         });

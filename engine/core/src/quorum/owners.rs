@@ -84,6 +84,10 @@ impl Owners {
         self.directories.settle(|directory, id| has_directory(image, directory, id));
     }
 
+    pub(super) fn is_settled(&self) -> bool {
+        self.acls.unsure.is_empty() && self.directories.unsure.is_empty()
+    }
+
     fn note_directories(&mut self, image: &Image, id: i32, new: impl IntoIterator<Item = Uuid>) {
         let old = image.brokers().get(&id).into_iter().flat_map(claims_of);
         for claim in old.chain(new.into_iter().map(|directory| (directory, id))) {

@@ -66,7 +66,7 @@ fn join(mut ops: Vec<AppendOp>) -> AppendOp {
     let (mut bytes, summary) = build(&ops);
     let joined_calls = ops.iter().flat_map(AppendOp::calls).skip(1).collect();
 
-    let last = ops.last().expect("several appends").appended.last;
+    ops[0].appended.last = ops.last().expect("several appends").appended.last;
     let mut joined = ops.swap_remove(0);
     ops.into_iter().for_each(|op| joined.share.absorb(op.share));
 
@@ -74,8 +74,7 @@ fn join(mut ops: Vec<AppendOp>) -> AppendOp {
     patch_offset_and_epoch(&mut bytes, first.0, epoch.0);
     let mut batches = Summaries::new(summary);
     batches.place(first, epoch);
-    assert_eq!(batches.last().next(), last + 1, "each record keeps its offset");
-    joined.appended.last = last;
+    assert_eq!(batches.last().next(), joined.appended.end(), "each record keeps its offset");
 
     AppendOp { bytes: bytes.into(), batches, answer: AnswerTo::Leadership { joined_calls }, ..joined }
 }
