@@ -83,16 +83,17 @@ pub(super) fn builder(place: &Place, config: NodeConfig) -> MemberBuilder {
 }
 
 pub(super) fn restart(place: &Place, member: Member) -> Member {
+    restart_with(place, member, |_| {})
+}
+
+pub(super) fn restart_with(place: &Place, member: Member, options: impl FnOnce(&mut LogConfig)) -> Member {
     place.run(member.close()).unwrap();
-    start(place, member.config().clone())
+    place.run(builder(place, member.config().clone()).log_options(options).start()).unwrap()
 }
 
 /// The only voter of a new cluster, with its active leadership.
 pub(super) fn only_leader(place: &Place, options: impl FnOnce(&mut LogConfig)) -> (Member, Leadership) {
-    let node = voter(place, 1, 1);
-    place.run(node.close()).unwrap();
-
-    let node = place.run(builder(place, node.config().clone()).log_options(options).start()).unwrap();
+    let node = restart_with(place, voter(place, 1, 1), options);
     let leadership = place.run(lead(&node, &[]));
     (node, leadership)
 }

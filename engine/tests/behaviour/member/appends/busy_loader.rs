@@ -148,11 +148,7 @@ fn the_last_snapshots_do_not_wait_for_a_loader_that_repeats_a_read() {
 fn after_a_fence_the_last_image_has_the_durable_commits_of_the_rest() {
     let place = Place::simulated(1, SLOW_READS);
     let (faulty, faults) = place.faulty();
-    let node = voter(&faulty, 1, 3);
-    place.run(node.close()).unwrap();
-
-    let uncached = builder(&faulty, node.config().clone()).log_options(|log| log.tail_cache_bytes_max = 1000);
-    let node = place.run(uncached.start()).unwrap();
+    let node = restart_with(&faulty, voter(&faulty, 1, 3), |log| log.tail_cache_bytes_max = 1000);
     let [two, three] = &[2, 3].map(|id| voter(&place.another(), id, 3));
     let leadership = place.run(lead(&node, &[two, three]));
     let busy = Busy { place, node, leadership };

@@ -83,8 +83,7 @@ fn the_leader_the_loaders_and_the_files_agree_after_any_appends() {
 impl<'a> History<'a> {
     fn new(place: &'a Place, seed: u64, reached: &'a mut BTreeSet<String>) -> History<'a> {
         let nodes = voters(place).map(|node| {
-            place.run(node.close()).unwrap();
-            let limited = builder(place, node.config().clone()).log_options(|options| {
+            restart_with(place, node, |options| {
                 options.batch_bytes_max = BATCH_BYTES_MAX;
                 options.uncommitted_records_max = 200;
                 options.queue_bytes_max = 12_000;
@@ -93,8 +92,7 @@ impl<'a> History<'a> {
                 if seed % 4 >= 2 {
                     options.tail_cache_bytes_max = 0;
                 }
-            });
-            place.run(limited.start()).unwrap()
+            })
         });
 
         let [one, two, three] = &nodes;
