@@ -1,7 +1,7 @@
 //! A restore to a point inside a batch that changes the ACLs of a real cluster.
 
 use super::branches::{self, Branch};
-use super::cluster::{batch, succeeded, topic_id};
+use super::cluster::{batch, flat, succeeded, topic_id};
 use super::deleted_topic::{SURVEYS, Stopped, id_of};
 use kraftlog_codecs::metadata::{
     AccessControlEntryRecord, BeginTransactionRecord, EndTransactionRecord, MetadataRecord, NoOpRecord,
@@ -85,6 +85,20 @@ fn a_point_between_an_acl_that_allows_and_one_that_denies_is_refused() {
     assert_refused(&with_batch(|_| vec![everybody(), guest(Acl::DENY)]), "");
     assert_accepted(&with_batch(|_| vec![guest(Acl::DENY), everybody()]));
     assert_accepted(&with_batch(|_| vec![everybody(), guest(Acl::ALLOW)]));
+}
+
+/// The refusal and the warning send the operator there.
+#[test]
+fn history_shows_each_change_of_the_batch_at_its_own_offset() {
+    let cluster = with_batch(|_| vec![everybody(), guest(Acl::DENY)]);
+    let refused = cluster.run(&format!("restore -c 1.properties {SURVEYS} --at {}", END + 1));
+    assert!(flat(&refused.err).contains("kraftlog history"), "{}", refused.err);
+
+    let history = succeeded(cluster.run(&format!("history 1 --since {}", END + 1)));
+    for (offset, principal) in [(END + 1, "User:*"), (END + 2, "User:guest")] {
+        let line = history.lines().find(|line| line.contains(principal));
+        assert!(line.is_some_and(|line| line.contains(&format!("offset {offset} "))), "{history}");
+    }
 }
 
 /// With `allow.everyone.if.no.acl.found`, everybody could use `audit` at the point, but neither before nor after the batch.
