@@ -81,7 +81,7 @@ engine_parts() {
     part voter-kills evening,more 8 "A quorum of the example voter and Kafka's controllers loses no topic in 50 kills" voter live/kills
 
     part instructions evening 15 "Decode, encode, append, and a leader's commit stay within their instructions" instructions
-    part full-load evening 20 "Under ten minutes of full load, three voters keep their leader, and memory and disk space become level" \
+    part full-load evening 20 "Under ten minutes of full load, three voters keep their leader, and memory, disk, and lag become level" \
         cargo run --locked --release -p kraftlog-benches --bin growth -- soak 600
     part load-memory evening 1 "Eight loads on 16 threads leave little more memory than on one" \
         test_crate kraftlog --test behaviour --no-capture --run-ignored=only loader_memory

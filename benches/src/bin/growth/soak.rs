@@ -1,5 +1,5 @@
-//! Three voters under full load for a long time. The leader must stay, and memory and disk space must become
-//! level.
+//! Three voters under full load for a long time. The leader must stay. Memory, disk space, and the lag of
+//! the loaders must become level.
 //!
 //! A value is level if its peak in the second half is at most a quarter above that in the first half, plus an
 //! allowance. Steady growth doubles the peak.
@@ -22,6 +22,8 @@ const ROW: &str = "3x0x100000x64x1,mixed";
 const LARGE_APPENDS: [usize; 5] = [100, 1_000, 1_000, 1_000, 12_000];
 const SAMPLE_SECONDS: u64 = 5;
 const MEMORY_ALLOWANCE_MIB: u64 = 16;
+/// Some seconds of the load. The loaders share the processors with the clients and the snapshots.
+const LAG_ALLOWANCE_RECORDS: u64 = 500_000;
 
 /// With less, a half has no sample.
 pub(crate) const SECONDS_MIN: u64 = 2 * SAMPLE_SECONDS;
@@ -49,8 +51,8 @@ async fn soak(quorum: &Quorum, row: Row, dir: &Path, seconds: u64) -> Result<(),
     }
 
     let (start, snapshots_before) = (clock::now(), quorum.snapshots());
-    let (mut memory, mut disk) = (Vec::new(), Vec::new());
-    println!("seconds  records/s  memory, MiB  disk, MiB  loader lag, records  snapshots");
+    let (mut memory, mut disk, mut lags) = (Vec::new(), Vec::new(), Vec::new());
+    println!("seconds  records/s  memory, MiB  disk, MiB  follower lag  loader lag  snapshots");
 
     for _ in 0..seconds / SAMPLE_SECONDS {
         let (from, committed_before) = (clock::now(), committed(quorum));
@@ -59,10 +61,13 @@ async fn soak(quorum: &Quorum, row: Row, dir: &Path, seconds: u64) -> Result<(),
         let rate = (committed(quorum) - committed_before) as f64 / from.elapsed().as_secs_f64();
         let (memory_mib, disk_mib) = (process::memory() >> 20, disk_bytes(dir) >> 20);
         let (lag, snapshots) = (loader_lag(quorum), quorum.snapshots() - snapshots_before);
-        let time = start.elapsed().as_secs();
-        println!("{time:>7} {rate:>10.0} {memory_mib:>12} {disk_mib:>10} {lag:>20} {snapshots:>10}");
+        let (time, behind) = (start.elapsed().as_secs(), follower_lag(quorum));
+        println!(
+            "{time:>7} {rate:>10.0} {memory_mib:>12} {disk_mib:>10} {behind:>13} {lag:>11} {snapshots:>10}"
+        );
         memory.push(memory_mib);
         disk.push(disk_mib);
+        lags.push(lag);
 
         let epoch = quorum.leadership().epoch();
         if let Some(member) = quorum.members().find(|member| member.election().epoch != epoch) {
@@ -75,8 +80,9 @@ async fn soak(quorum: &Quorum, row: Row, dir: &Path, seconds: u64) -> Result<(),
 
     // A log frees its space in whole segments.
     let segments_mib = row.voters as u64 * (LogConfig::default().segment_bytes_max >> 20);
-    check_level("memory", &memory, MEMORY_ALLOWANCE_MIB)
-        .and(check_level("disk space", &disk, segments_mib))
+    check_level("memory", "MiB", &memory, MEMORY_ALLOWANCE_MIB)
+        .and(check_level("disk space", "MiB", &disk, segments_mib))
+        .and(check_level("loader lag", "records", &lags, LAG_ALLOWANCE_RECORDS))
         .and(check_removals(quorum))
 }
 
@@ -92,10 +98,19 @@ fn committed(quorum: &Quorum) -> i64 {
     quorum.members().map(|member| member.ends().high_watermark.0).max().expect("a voter")
 }
 
-/// The committed records that the slowest loader lacks.
-fn loader_lag(quorum: &Quorum) -> i64 {
-    let loaded = quorum.members().map(|member| member.loader().image().provenance().end_offset).min();
-    committed(quorum) - loaded.expect("a voter")
+/// The committed records that the slowest follower does not know as committed.
+fn follower_lag(quorum: &Quorum) -> i64 {
+    let known = quorum.members().map(|member| member.ends().high_watermark.0).min();
+    committed(quorum) - known.expect("a voter")
+}
+
+/// The most records that a loader lacks, of those that its own log knows as committed.
+fn loader_lag(quorum: &Quorum) -> u64 {
+    let lag = |member: &Member| {
+        let loaded = member.loader().image().provenance().end_offset;
+        u64::try_from(member.ends().high_watermark.0 - loaded).expect("an image has only committed records")
+    };
+    quorum.members().map(lag).max().expect("a voter")
 }
 
 /// A file that is removed meanwhile counts as empty.
@@ -106,12 +121,12 @@ fn disk_bytes(path: &Path) -> u64 {
     }
 }
 
-fn check_level(what: &str, samples_mib: &[u64], allowance_mib: u64) -> Result<(), String> {
-    let (first, second) = samples_mib.split_at(samples_mib.len() / 2);
+fn check_level(what: &str, unit: &str, samples: &[u64], allowance: u64) -> Result<(), String> {
+    let (first, second) = samples.split_at(samples.len() / 2);
     let [first, second] = [first, second].map(|half| *half.iter().max().expect("a sample"));
-    let limit = first + first / 4 + allowance_mib;
+    let limit = first + first / 4 + allowance;
 
-    println!("peak of {what}: {first} MiB in the first half, {second} MiB in the second; limit {limit} MiB");
+    println!("peak of {what}: {first} {unit} in the first half, {second} in the second; limit {limit}");
     if second <= limit { Ok(()) } else { Err(format!("{what} has not become level")) }
 }
 
@@ -133,7 +148,7 @@ mod tests {
 
     #[test]
     fn space_that_is_freed_in_steps_is_level_and_steady_growth_is_not() {
-        assert!(check_level("space", &[100, 900, 200, 1000, 300, 1100], 16).is_ok());
-        assert!(check_level("space", &[200, 300, 400, 500, 600, 700], 16).is_err());
+        assert!(check_level("space", "MiB", &[100, 900, 200, 1000, 300, 1100], 16).is_ok());
+        assert!(check_level("space", "MiB", &[200, 300, 400, 500, 600, 700], 16).is_err());
     }
 }
