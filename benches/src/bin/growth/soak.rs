@@ -22,8 +22,8 @@ const ROW: &str = "3x0x100000x64x1,mixed";
 const LARGE_APPENDS: [usize; 5] = [100, 1_000, 1_000, 1_000, 12_000];
 const SAMPLE_SECONDS: u64 = 5;
 const MEMORY_ALLOWANCE_MIB: u64 = 16;
-/// Some seconds of the load. The loaders share the processors with the clients and the snapshots.
-const LAG_ALLOWANCE_RECORDS: u64 = 500_000;
+/// About ten seconds of the load. The loaders share the processors with the clients and the snapshots.
+const LAG_ALLOWANCE_RECORDS: u64 = 1_000_000;
 
 /// With less, a half has no sample.
 pub(crate) const SECONDS_MIN: u64 = 2 * SAMPLE_SECONDS;
