@@ -379,7 +379,7 @@ pub enum RestoreError {
     #[non_exhaustive]
     NotUnderstood { dir: PathBuf, finding: Box<Finding>, known_up_to: Option<Offset> },
     #[error(
-        "an older kraftlog has planned this restore, and may leave a transaction open in {replica} of broker {node_id}, whose aborted records would then be read; take back the joins that are done with --join --undo --yes, survey all brokers with this release, and restore again"
+        "{replica} of broker {node_id} has an open transaction that this restore does not end, because an older kraftlog has made the survey or the plan; take back the joins that are done with --join --undo --yes, survey all brokers with this release, and restore again"
     )]
     #[non_exhaustive]
     TransactionLeftOpen { node_id: NodeId, replica: String },

@@ -153,8 +153,9 @@ impl Fitted {
     fn instructions(&self, survey: &Survey) -> Instructions {
         let new_ids = self.fit.new_directory_ids().iter().filter(|one| one.broker == survey.node_id);
         let tasks = self.fit.tasks(survey.node_id).to_vec();
+        let unseen_leaders = self.fit.unseen_leaders(survey.node_id);
 
-        Instructions::new(&self.summary, survey.clone(), tasks, new_ids.copied().collect())
+        Instructions::new(&self.summary, survey.clone(), tasks, new_ids.copied().collect(), unseen_leaders)
     }
 }
 

@@ -35,7 +35,7 @@ pub(super) fn sentence(warning: &RestoreWarning, address: &str) -> String {
             counted(partitions, "partition")
         ),
         RestoreWarning::UnseenTransactions { partitions, .. } => format!(
-            "An older kraftlog has made the survey of {}, so open transactions there are not found or ended. If producers used transactions, survey again with this release.",
+            "An older kraftlog has made the survey of {}, so this plan ends no open transaction there. A broker join with this release refuses if it finds one. If producers used transactions, survey again with this release.",
             counted(partitions, "partition")
         ),
         RestoreWarning::TooFewSurveys { expected, surveyed, .. } => format!(

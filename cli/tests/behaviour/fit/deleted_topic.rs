@@ -248,25 +248,23 @@ fn a_rebuild_notices_missing_brokers_and_features_and_its_advice_ends_the_warnin
     assert!(!plan.contains("need 3 brokers") && !plan.contains("which the restored cluster lacks"), "{plan}");
 }
 
+/// These stored surveys were refused. Broker 13 leads `payments-0`, which has an open transaction.
 #[test]
-fn the_survey_of_an_older_release_is_refused_if_it_may_hide_a_transaction() {
+fn surveys_of_0_1_1_give_a_warning_and_only_the_leader_of_an_open_transaction_does_not_join() {
     let cluster = Stopped::new("");
-    for id in 11..=13 {
-        let name = format!("broker-{id}.json");
-        let mut report: Value = serde_json::from_slice(&cluster.0.read(&name)).unwrap();
-        let survey = report["survey"].as_object_mut().unwrap();
-        survey.remove("listsTransactions").unwrap();
-        for replica in survey["directories"][0]["replicas"].as_array_mut().unwrap() {
-            replica.as_object_mut().unwrap().remove("transactions");
-        }
-        cluster.0.write(&name, report.to_string());
-    }
+    cluster.0.unpack("earlier-versions/461a6c0-deleted-topic", "old");
+    let join =
+        |id: i32, words: &str| cluster.run(&format!("restore -c {id}.properties --join {words} --yes"));
 
-    cluster
-        .run(&format!("restore -c 1.properties {SURVEYS} --undelete payments"))
-        .expect(5, "kraftlog 0.1.1 has made it");
-    cluster.plan(&format!("{SURVEYS} --yes"));
-    succeeded(cluster.run("restore -c 13.properties --join --from 1 --yes"));
+    let done = cluster.plan("--at 422 --from old/11.json old/12.json old/13.json --yes");
+    assert!(done.contains("An older kraftlog has made the survey of 1 partition (payments-0)"), "{done}");
+    succeeded(join(11, "--from 1"));
+    join(13, "--from 1").expect(5, "has an open transaction").expect(5, "--join --undo --yes");
+
+    succeeded(join(11, "--undo"));
+    cluster.survey();
+    cluster.restore("--at 422");
+    join(13, "--from 1").expect(0, "Open transactions get their markers");
 }
 
 #[test]

@@ -477,7 +477,20 @@ fn a_damaged_earlier_batch_hides_no_open_transaction() {
 }
 
 #[test]
-fn no_survey_or_plan_of_an_earlier_release_leaves_a_transaction_open() {
+fn a_survey_without_transactions_brings_back_a_replica_that_has_no_open_one() {
+    let mut story = Story::new(2);
+    story.whole("pay", true, true);
+    let cluster = story.cluster(12, 0);
+    cluster.survey_all();
+    succeeded(cluster.place.shell("sed -i.old s/listsTransactions/unknownKey/ 11.json"));
+
+    assert!(cluster.restore("--undelete pay")["warnings"].to_string().contains("An older kraftlog"));
+    succeeded(cluster.join(11, "--from d1 --yes"));
+    assert_eq!(cluster.place.read(&format!("11a/pay-0/{SEGMENT}")), story.partition.concat());
+}
+
+#[test]
+fn no_plan_of_an_earlier_release_leaves_a_transaction_open() {
     let mut story = Story::new(2);
     story.begin("pay", true);
     story.end("pay", false, false);
@@ -488,10 +501,6 @@ fn no_survey_or_plan_of_an_earlier_release_leaves_a_transaction_open() {
     let edit = |path: &str, from: &str, to: &str| {
         cluster.place.write(path, String::from_utf8(cluster.place.read(path)).unwrap().replace(from, to));
     };
-
-    cluster.survey_all();
-    edit("11.json", "listsTransactions", "unknownKey");
-    assert!(cluster.refusal("--undelete pay").contains("kraftlog 0.1.1 has made it"));
 
     cluster.survey_all();
     cluster.restore("--undelete pay");
@@ -526,7 +535,7 @@ fn a_plan_of_an_earlier_release_leaves_no_transaction_open_in_a_replica_under_it
         (1.into(), serde_json::json!([]), serde_json::json!([]));
     plan.as_object_mut().unwrap().remove("endsTornReplicas").unwrap();
     cluster.place.write(path, plan.to_string());
-    cluster.join(11, "--from d1 --yes").expect(5, "may leave a transaction open in pay-0");
+    cluster.join(11, "--from d1 --yes").expect(5, "pay-0 of broker 11 has an open transaction");
 
     succeeded(cluster.place.shell("mv d1 abandoned"));
     cluster.rescue("");

@@ -19,7 +19,7 @@ use kraftlog_core::NodeId;
 use kraftlog_core::internal::JOIN_JOURNAL;
 use kraftlog_io::{Disk, EntryKind, IoError};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 /// The file `kraftlog.fit-ID` beside the restored log. It is all that its broker needs, and has no secret.
@@ -42,6 +42,9 @@ pub(crate) struct Instructions {
     /// False for the plans of 0.1.1 and 0.1.2, which have no marker for a replica with a torn end.
     #[serde(default)]
     pub(crate) ends_torn_replicas: bool,
+    /// The replicas that come back as leaders, if the survey does not list their open transactions. The join looks for these.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) unseen_leaders: BTreeSet<String>,
 }
 
 /// The file `kraftlog.join` in the metadata directory of a broker.
@@ -65,6 +68,7 @@ impl Instructions {
         mut survey: Survey,
         tasks: Vec<BrokerTask>,
         new_directory_ids: Vec<NewDirectoryId>,
+        unseen_leaders: BTreeSet<String>,
     ) -> Instructions {
         for replica in survey.directories.iter_mut().flat_map(|dir| &mut dir.replicas) {
             replica.transactions = None;
@@ -84,13 +88,16 @@ impl Instructions {
             plan,
             new_directory_ids,
             ends_torn_replicas: true,
+            unseen_leaders,
         }
     }
 
-    /// A replica that the broker will use with a torn end and an open transaction, if this plan may lack a marker for that.
+    /// A replica that the broker will use with an open transaction for which this plan has no marker.
     pub(super) fn left_open<'a>(&self, now: &'a Survey) -> Option<&'a Replica> {
         if self.ends_torn_replicas {
-            return None;
+            let mut unseen = now.replicas().filter(|replica| self.unseen_leaders.contains(&*replica.name));
+            return unseen
+                .find(|replica| replica.transactions.as_ref().is_some_and(|all| !all.open.is_empty()));
         }
 
         now.directories.iter().enumerate().find_map(|(directory, dir)| {

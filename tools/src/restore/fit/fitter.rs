@@ -29,6 +29,8 @@ pub(super) struct Fitter<'a> {
     /// True if a broker can come in without its join, and another one would follow it.
     pub(super) lacks_guard: bool,
     pub(super) transactions: Transactions<'a>,
+    /// By broker: the revived leaders whose survey does not list open transactions.
+    pub(super) unseen_leaders: BTreeMap<i32, BTreeSet<String>>,
 }
 
 /// What the leaders of all partitions say about transactions.
@@ -37,8 +39,6 @@ pub(super) struct Transactions<'a> {
     pub(super) leaders: Vec<OpenLeader<'a>>,
     pub(super) by_producer: HashMap<i64, Vec<&'a CoordinatedTransaction>>,
     pub(super) producers: HashMap<i64, &'a CoordinatedProducer>,
-    /// The brokers whose survey may hide an open transaction of a revived partition.
-    pub(super) old_surveys: BTreeSet<i32>,
 }
 
 /// A leader with open transactions.

@@ -36,6 +36,7 @@ pub struct Fit {
     report: FitReport,
     next_producer_id: i64,
     guard: Guard,
+    unseen_leaders: BTreeMap<i32, BTreeSet<String>>,
 }
 
 impl Fit {
@@ -65,6 +66,10 @@ impl Fit {
 
     pub(crate) fn new_directory_ids(&self) -> &[NewDirectoryId] {
         &self.guard.new_ids
+    }
+
+    pub(crate) fn unseen_leaders(&self, broker: i32) -> BTreeSet<String> {
+        self.unseen_leaders.get(&broker).cloned().unwrap_or_default()
     }
 
     /// It leaves out the random numbers.
@@ -146,14 +151,14 @@ fn fit_with(input: &FitInput<'_>, guard: Guard) -> Result<Fit, FitError> {
         fitter.end_transactions();
     }
 
-    let Fitter { records, tasks, mut report, doubts, .. } = fitter;
+    let Fitter { records, tasks, mut report, doubts, unseen_leaders, .. } = fitter;
     if !doubts.is_empty() {
         return Err(FitError { doubts });
     }
 
     check_tasks(&tasks);
     cautions::add(input, &mut report);
-    Ok(Fit { records, tasks, report, next_producer_id, guard })
+    Ok(Fit { records, tasks, report, next_producer_id, guard, unseen_leaders })
 }
 
 /// A report that has only its lists of brokers.
@@ -196,6 +201,7 @@ fn new_fitter<'a>(
         states: input.later_states().map(|later| TwoStates::new(image, later)).collect(),
         guard,
         lacks_guard: input.guard.is_some() && !guard::is_possible(input) && surveyed.len() > 1,
+        unseen_leaders: BTreeMap::new(),
         transactions: Transactions::default(),
     }
 }

@@ -31,7 +31,7 @@ impl<'a> Fitter<'a> {
             && !self.surveyed[&found.broker].lists_transactions
         {
             self.report.partitions_with_unseen_transactions.push(shape.partition_name(found.partition));
-            self.transactions.old_surveys.insert(found.broker);
+            self.unseen_leaders.entry(found.broker).or_default().insert(found.log.name().to_owned());
         }
 
         if let Some(recorded) = found.log.transactions().filter(|_| shape.name == TRANSACTION_STATE_TOPIC) {
@@ -55,17 +55,7 @@ impl<'a> Fitter<'a> {
 
     /// Comes after all topics.
     pub(super) fn end_transactions(&mut self) {
-        let Transactions { leaders, by_producer, producers, old_surveys } =
-            std::mem::take(&mut self.transactions);
-        if self.report.topics.iter().any(|topic| topic.name == TRANSACTION_STATE_TOPIC) {
-            let problem = "kraftlog 0.1.1 has made it, and did not look for the open transactions of the replicas that come back; install this release there";
-            self.doubts.extend(
-                old_surveys
-                    .into_iter()
-                    .map(|broker| Doubt::Incomplete { broker, problem: problem.to_owned() }),
-            );
-        }
-
+        let Transactions { leaders, by_producer, producers } = std::mem::take(&mut self.transactions);
         let is_complete = self.has_all_decisions();
         let mut used = HashSet::new();
 
