@@ -179,7 +179,7 @@ impl MetadataCopy {
             // It takes the place of an own snapshot, so the retention decides what goes, with its hold for backups. After a
             // conflict, it does so when the log is open again.
             self.log.update_high_watermark(stored.id.end_offset);
-            self.log.clean().await.map_err(|cause| failed(cause.kind(), cause))?;
+            self.clean().await.map_err(Event::StorageFailed)?;
         }
         Ok(Event::Done)
     }
