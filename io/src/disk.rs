@@ -15,7 +15,7 @@
 
 use crate::access::Ownership;
 use crate::error::{IoError, IoErrorKind, Op, Result};
-use crate::lock::{DirLock, LockHolder};
+use crate::lock::{DirId, DirLock, LockHolder};
 use bytes::{Bytes, BytesMut};
 use std::future::Future;
 use std::ops::Range;
@@ -114,6 +114,11 @@ pub trait Disk: Send + Sync {
 
     /// Owner and permissions of an existing `path`, following links; `None` if the disk has no owners, which is the default.
     fn ownership<'a>(&'a self, _path: &'a Path) -> BoxFuture<'a, Result<Option<Ownership>>> {
+        Box::pin(async { Ok(None) })
+    }
+
+    /// The identity of an existing directory, which is the same for each path to it; `None` if the disk does not tell, which is the default.
+    fn dir_id<'a>(&'a self, _dir: &'a Path) -> BoxFuture<'a, Result<Option<DirId>>> {
         Box::pin(async { Ok(None) })
     }
 

@@ -5,7 +5,7 @@ use kraftlog_core::bytes::BytesMut;
 use kraftlog_core::io::access::Ownership;
 use kraftlog_core::io::error::Result;
 use kraftlog_core::io::{
-    Allocate, AppendSyncError, BoxFuture, Disk, Entry, File, IoError, LockHolder, Op, OpenHow,
+    Allocate, AppendSyncError, BoxFuture, DirId, Disk, Entry, File, IoError, LockHolder, Op, OpenHow,
 };
 use std::future::ready;
 use std::io;
@@ -91,6 +91,10 @@ impl Disk for NamedDisk {
 
     fn stat<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<Option<Entry>>> {
         self.read(path, |disk, path| disk.stat(path))
+    }
+
+    fn dir_id<'a>(&'a self, dir: &'a Path) -> BoxFuture<'a, Result<Option<DirId>>> {
+        self.read(dir, |disk, dir| disk.dir_id(dir))
     }
 
     fn free_bytes<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<u64>> {

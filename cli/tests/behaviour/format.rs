@@ -313,6 +313,26 @@ fn scram_users_with_special_characters_are_stored_and_never_printed() {
     }
 }
 
+/// An operator was told that the directory was "in use by this process", and later to move the only log away.
+#[test]
+fn a_link_to_another_log_directory_is_named_as_the_same_directory() {
+    const SAME: &str = "d1 and link are the same directory";
+    let place = Place::new(DYNAMIC);
+    place.write("twice", DYNAMIC.replace("log.dirs=d1", "log.dirs=d1,link"));
+    place.shell("mkdir d1 && ln -s d1 link").expect(0, "");
+
+    place.refused(&["format", "-c", "twice", "-t", ID, "-s"]).expect(1, SAME).expect(1, "use only one");
+    place.format(&["-s"]).expect(0, "");
+    for command in ["check-start", "verify"] {
+        let ran = place.run(&[command, "-c", "twice"]).expect(1, SAME).expect(1, "use only one");
+        assert!(!ran.out.contains("move it away"), "{}", ran.out);
+        place.run(&[command, "-c", "F"]).expect(0, "");
+    }
+
+    place.write("new", DYNAMIC.replace("log.dirs=d1", "log.dirs=d1/../d2,d2"));
+    place.run(&["format", "-c", "new", "-t", ID, "-s"]).expect(1, "are the same directory");
+}
+
 #[test]
 fn the_directory_id_of_a_listed_controller_is_that_of_the_list() {
     for list in [

@@ -18,6 +18,7 @@ pub(crate) use route::Route;
 use crate::access::Ownership;
 use crate::disk::{BoxFuture, Disk, Entry, File, OpenHow};
 use crate::error::{IoError, Op, Result};
+use crate::lock::DirId;
 use file::SystemFile;
 use kept_dirs::KeptDirs;
 use route::blocking;
@@ -61,6 +62,10 @@ impl Disk for SystemDisk {
 
     fn stat<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<Option<Entry>>> {
         Box::pin(names::stat(&self.route, path))
+    }
+
+    fn dir_id<'a>(&'a self, dir: &'a Path) -> BoxFuture<'a, Result<Option<DirId>>> {
+        Box::pin(blocking(move || DirId::of(dir).map(Some)))
     }
 
     fn free_bytes<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<u64>> {

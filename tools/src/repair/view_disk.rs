@@ -4,7 +4,8 @@ use super::view::{OpenPieces, Pieces, View};
 use bytes::{Bytes, BytesMut};
 use kraftlog_io::error::Result;
 use kraftlog_io::{
-    Allocate, AppendSyncError, BoxFuture, Disk, Entry, EntryKind, File, IoError, LockHolder, Op, OpenHow,
+    Allocate, AppendSyncError, BoxFuture, DirId, Disk, Entry, EntryKind, File, IoError, LockHolder, Op,
+    OpenHow,
 };
 use std::io::ErrorKind;
 use std::ops::Range;
@@ -53,6 +54,10 @@ impl Disk for View<'_> {
     fn stat<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<Option<Entry>>> {
         let Some(edit) = self.edits.get(path) else { return self.disk.stat(path) };
         Box::pin(async move { Ok(entry(path, edit.content.as_ref())) })
+    }
+
+    fn dir_id<'a>(&'a self, dir: &'a Path) -> BoxFuture<'a, Result<Option<DirId>>> {
+        self.disk.dir_id(dir)
     }
 
     fn free_bytes<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<u64>> {

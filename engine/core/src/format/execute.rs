@@ -11,7 +11,7 @@ use super::error::FormatError;
 use super::plan::{DirKind, FormatPlan, PlannedDir};
 use super::request::Layout;
 use crate::files::steps::{FILE_MODE, PRIVATE_MODE, SNAPSHOT_MODE, now_ms};
-use crate::node::FORMAT_MARKER;
+use crate::node::{FORMAT_MARKER, check_distinct};
 use bytes::Bytes;
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::{names, properties};
@@ -95,8 +95,13 @@ struct Writer<'a, W> {
 impl<W: FnMut(FormatEvent<'_>)> Writer<'_, W> {
     async fn run(&mut self, done: &mut Vec<PathBuf>) -> Result<(), FormatError> {
         let mut locks = Vec::new();
+        let mut made = Vec::new();
         for dir in self.plan.dirs() {
             self.make_dirs(&dir.path).await?;
+            // The plan cannot know that a link leads to a directory that did not exist yet.
+            made.push(dir.path.clone());
+            check_distinct(self.disk, &made).await?;
+
             locks.push(self.rt.lock_dir(&dir.path).inspect_err(|error| {
                 if matches!(error, LockError::Locked { .. }) {
                     // Another process uses it now, so do not remove it.

@@ -1,7 +1,7 @@
 //! Exhaustive forms of errors that are `#[non_exhaustive]`. A new variant fails to compile here, and then in each tool that judges it.
 
 use crate::bootstrap::{BootstrapError, FileFault};
-use crate::node::{IdentityError, JOIN_INTERRUPTED, LogDirError};
+use crate::node::{IdentityError, JOIN_INTERRUPTED, LogDirError, USE_ONE_NAME};
 use crate::values::ids::NodeId;
 use kraftlog_codecs::meta_properties::MetaPropertiesError;
 use kraftlog_codecs::uuid::Uuid;
@@ -23,6 +23,7 @@ pub enum IdentityFault<'a> {
     DuplicateDirectoryId { id: Uuid, first: &'a Path, second: &'a Path },
     ReservedDirectoryId { dir: &'a Path, id: Uuid },
     IdMissing { path: &'a Path },
+    SameDirectory { second: &'a Path, advice: &'static str },
 }
 
 impl<'a> From<&'a LogDirError> for DirFault<'a> {
@@ -49,6 +50,9 @@ impl<'a> From<&'a IdentityError> for IdentityFault<'a> {
             }
             IdentityError::DuplicateDirectoryId { id, first, second } => {
                 IdentityFault::DuplicateDirectoryId { id: *id, first, second }
+            }
+            IdentityError::SameDirectory { second, .. } => {
+                IdentityFault::SameDirectory { second, advice: USE_ONE_NAME }
             }
             IdentityError::ReservedDirectoryId { dir, id } => {
                 IdentityFault::ReservedDirectoryId { dir, id: *id }

@@ -205,8 +205,8 @@ impl NodeConfig {
 
     /// Returns `log.dirs` and the metadata directory, sorted and without duplicates.
     ///
-    /// Like Kafka, this compares the paths as text. If two paths lead to the same directory, its lock refuses
-    /// the second one.
+    /// Like Kafka, this compares the paths as text. If two paths lead to the same directory, a format and a start
+    /// refuse them.
     pub fn all_dirs(&self) -> Vec<PathBuf> {
         let mut dirs: Vec<PathBuf> = self.log_dirs.iter().chain([&self.metadata_dir]).cloned().collect();
         // Java sorts the complete strings. `Path` compares one component after the other.

@@ -9,6 +9,7 @@ use kraftlog_codecs::names;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::disk::read_file;
 use kraftlog_io::{Disk, EntryKind, IoError, Op};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 /// Larger files are not read. A real one has less than 1 KiB.
@@ -21,12 +22,15 @@ pub const JOINING_IDENTITY: &str = "kraftlog.joining";
 /// The journal of its last join.
 pub const JOIN_JOURNAL: &str = "kraftlog.join";
 pub(crate) const JOIN_INTERRUPTED: &str = "a `kraftlog restore --join` has not ended; run the same command again, and do not give this directory another meta.properties";
+pub(crate) const USE_ONE_NAME: &str = "use only one of these names in log.dirs and metadata.log.dir";
 
 /// All log directories of a node, sorted by path. The name is that of Kafka's `MetaPropertiesEnsemble`.
 #[derive(Debug, Clone)]
 pub struct Ensemble {
     metadata_dir: PathBuf,
     dirs: Vec<LogDir>,
+    /// See [`check_distinct`].
+    distinct: Result<(), IdentityError>,
 }
 
 /// One log directory and its state.
@@ -206,6 +210,15 @@ pub enum IdentityError {
         /// The second directory.
         second: PathBuf,
     },
+    /// Two paths lead to one directory, for example through a link or a second mount.
+    #[error("{} and {} are the same directory", first.display(), second.display())]
+    #[non_exhaustive]
+    SameDirectory {
+        /// One path.
+        first: PathBuf,
+        /// The other path.
+        second: PathBuf,
+    },
 }
 
 impl IdentityError {
@@ -217,7 +230,9 @@ impl IdentityError {
             IdentityError::NodeIdMismatch { .. } => "NodeIdMismatch",
             IdentityError::NodeIdMissing { .. } => "MetaPropertiesInvalid",
             IdentityError::ReservedDirectoryId { .. } => "MetaPropertiesInvalid",
-            IdentityError::DuplicateDirectoryId { .. } => "DuplicateDirectoryId",
+            IdentityError::DuplicateDirectoryId { .. } | IdentityError::SameDirectory { .. } => {
+                "DuplicateDirectoryId"
+            }
         }
     }
 
@@ -264,6 +279,7 @@ impl IdentityError {
                  use another one there; nothing was changed"
                     .to_owned(),
             ],
+IdentityError::SameDirectory { .. } => vec![USE_ONE_NAME.to_owned()],
             IdentityError::ReservedDirectoryId { .. } => {
                 vec!["the first 100 ids have a special meaning in Kafka; nothing was changed".to_owned()]
             }
@@ -283,7 +299,13 @@ impl Ensemble {
             let state = load_dir(disk, path).await.unwrap_or_else(DirState::Error);
             loaded.push(LogDir { path: path.clone(), state });
         }
-        Ensemble { metadata_dir: metadata_dir.to_path_buf(), dirs: loaded }
+        let distinct = check_distinct(disk, dirs).await;
+        Ensemble { metadata_dir: metadata_dir.to_path_buf(), dirs: loaded, distinct }
+    }
+
+    /// Fails if two of the paths lead to one directory.
+    pub(crate) fn check_distinct(&self) -> Result<(), IdentityError> {
+        self.distinct.clone()
     }
 
     /// Returns all directories, sorted by path.
@@ -323,8 +345,10 @@ impl Ensemble {
     /// interrupted format.
     ///
     /// # Errors
-    /// The first difference, in the order of the paths.
+    /// Two paths of one directory, or else the first difference, in the order of the paths.
     pub fn verify(&self, cluster_id: Option<&str>, node_id: Option<NodeId>) -> Result<(), IdentityError> {
+        self.check_distinct()?;
+
         let mut cluster_id = cluster_id;
         let mut node_id = node_id;
         let mut ids: Vec<(Uuid, &Path)> = Vec::new();
@@ -389,6 +413,23 @@ impl Ensemble {
             move |dir: &&LogDir| dir.identity().is_some_and(|(_, props)| props.directory_id == Some(id));
         self.dirs.iter().filter(has_id)
     }
+}
+
+/// Fails if two of the paths lead to one directory. Those that do not exist, or cannot be read, are left out.
+pub(crate) async fn check_distinct(disk: &dyn Disk, dirs: &[PathBuf]) -> Result<(), IdentityError> {
+    if dirs.len() < 2 {
+        return Ok(());
+    }
+
+    let mut paths = BTreeMap::new();
+    for path in dirs {
+        if let Ok(Some(id)) = disk.dir_id(path).await
+            && let Some(first) = paths.insert(id, path)
+        {
+            return Err(IdentityError::SameDirectory { first: first.clone(), second: path.clone() });
+        }
+    }
+    Ok(())
 }
 
 async fn load_dir(disk: &dyn Disk, dir: &Path) -> Result<DirState, LogDirError> {

@@ -120,6 +120,9 @@ async fn role(disk: &dyn Disk, config: &NodeConfig) -> Result<StartRole, IoError
 /// The metadata partition directory in a log directory that is not the metadata directory. Kafka does not start with one. A data
 /// directory that cannot be read has none: the start finds out later whether it can be used.
 pub async fn misplaced_log(disk: &dyn Disk, ensemble: &Ensemble) -> Option<PathBuf> {
+    // The log may be the right one, under a second name. `Ensemble::verify` refuses that.
+    ensemble.check_distinct().ok()?;
+
     for dir in ensemble.dirs() {
         let is_online = !matches!(dir.state, DirState::Missing | DirState::Error(_));
         let partition_dir = dir.path.join(names::METADATA_PARTITION_DIR);

@@ -66,7 +66,7 @@ pub use plan::{OfflineDir, PlannedFile, StartPlan, StartWarning};
 pub use timers::Timers;
 
 pub(crate) use cluster_id::fault as cluster_id_fault;
-pub(crate) use ensemble::{FORMAT_MARKER, JOIN_INTERRUPTED};
+pub(crate) use ensemble::{FORMAT_MARKER, JOIN_INTERRUPTED, USE_ONE_NAME, check_distinct};
 pub(crate) use identity_files::IdentityFiles;
 pub(crate) use survey::{DirSurvey, survey};
 

@@ -236,6 +236,10 @@ pub(crate) fn disagreement(error: IdentityError) -> Finding {
                 found,
             )
         }
+        IdentityFault::SameDirectory { second, advice } => Finding {
+            remedy: Remedy::Operator(advice),
+            ..Finding::new(Kind::DuplicateDirectoryId, second, "one name", format!("that {error}"))
+        },
         IdentityFault::ReservedDirectoryId { dir, id } => {
             let found = format!("the reserved directory.id {id}");
             Finding::new(Kind::MetaPropertiesInvalid, dir.join(names::META_PROPERTIES), EXPECTED, found)
