@@ -14,7 +14,7 @@ use crate::contents::segment::{Segment, encode_time_index};
 use crate::files::foreign_change::{ForeignChange, LastBytes, Look};
 use crate::files::steps::{FILE_MODE, SECTOR_BYTES, check_len_max};
 use crate::values::config::{LogConfig, Preallocation};
-use crate::values::error::fences;
+use crate::values::error::{fences, reason};
 use crate::values::ids::Offset;
 use crate::values::target::target;
 use bytes::Bytes;
@@ -233,7 +233,7 @@ impl ActiveSegment {
                 self.file.set_len(self.len).await?;
                 self.reserved = self.reserved.min(self.len);
                 if error.kind() != IoErrorKind::NoSpace {
-                    tracing::debug!(target: target!(), %error, "no space is reserved in advance");
+                    tracing::debug!(target: target!(), %error, reason = reason(&error), "no space is reserved in advance");
                     self.no_preallocation = true;
                 }
             }
@@ -293,7 +293,7 @@ impl ActiveSegment {
             if fences(&error) {
                 return Err(error);
             }
-            tracing::debug!(target: target!(), %error, "no zeros are written in advance");
+            tracing::debug!(target: target!(), %error, reason = reason(&error), "no zeros are written in advance");
             self.no_zeros = true;
             // A part of them may have been written. It must not make the file longer.
             self.file.set_len(self.len).await?;

@@ -25,7 +25,7 @@ use crate::lane::shared::snapshot_ops::{BulkOp, WriterId};
 use crate::lane::shared::snapshots::check_is_newer;
 use crate::lane::shared::state::Shared;
 use crate::sync::oneshot::oneshot;
-use crate::values::error::fences;
+use crate::values::error::{fences, reason};
 use crate::values::ids::{Leader, SnapshotId};
 use crate::values::snapshot::receive_error::SnapshotReceiveError;
 use crate::values::snapshot::transfer::StoredSnapshot;
@@ -294,7 +294,7 @@ impl BulkLane {
             && let Err(cause) = self.disk.remove(&part.path).await
         {
             let path = part.path.display();
-            tracing::warn!(target: target!(), %cause, %path, "cannot remove the file of an unfinished snapshot; the next open removes it");
+            tracing::warn!(target: target!(), %cause, reason = reason(&cause), %path, "cannot remove the file of an unfinished snapshot; the next open removes it");
             if fences(&cause) {
                 self.shared.fence(cause);
             }

@@ -14,7 +14,7 @@ use crate::log::handle::MetadataLog;
 use crate::log::replay::{Replay, Replayed};
 use crate::node::{IdentityFiles, LearnedClusterId};
 use crate::values::conflict::ReplayConflict;
-use crate::values::error::{ErrorKind, QueueClosed};
+use crate::values::error::{ErrorKind, QueueClosed, reason};
 use crate::values::ids::{Epoch, Offset};
 use crate::values::target::target;
 use futures_util::future::{Either, select};
@@ -51,7 +51,7 @@ impl LoaderLane {
             Either::Right((Err(error), _)) => error,
         };
         if !matches!(error, LoadError::Closed) {
-            tracing::error!(target: target!(), %error, "the loader has stopped, and writes no more snapshots");
+            tracing::error!(target: target!(), %error, reason = reason(&error), "the loader has stopped, and writes no more snapshots");
         }
         self.published.change(|published| published.ended = Some(error));
     }
@@ -68,7 +68,7 @@ impl LoaderLane {
             && let Some(conflict) = self.log.conflict()
             && let Err(error) = self.publish_before(conflict.offset).await
         {
-            tracing::warn!(target: target!(), %error, "the last image lacks some records before the conflict");
+            tracing::warn!(target: target!(), %error, reason = reason(&error), "the last image lacks some records before the conflict");
         }
         Err(error)
     }
@@ -190,7 +190,7 @@ impl LoaderLane {
         loop {
             match step().await {
                 Err(error) if error.kind() == ErrorKind::Retry => {
-                    tracing::warn!(target: target!(), %error, "the loader tries again");
+                    tracing::warn!(target: target!(), %error, reason = reason(&error), "the loader tries again");
                     self.published.change(|published| published.may_rest = false);
                     self.log.rt().sleep(RETRY_AFTER).await;
                 }

@@ -15,6 +15,7 @@ use crate::log::handle::MetadataLog;
 use crate::log::replay::ReplayBatch;
 use crate::log::snapshot::write::{Frozen, SnapshotWriter};
 use crate::sync::oneshot::{Receiver, oneshot};
+use crate::values::error::reason;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::outcome::read::Isolation;
 use crate::values::snapshot::write_error::SnapshotWriteError;
@@ -170,7 +171,7 @@ struct Writing {
 impl Writing {
     fn publish(&self, result: Result<Frozen, LoadError>) -> Result<Frozen, LoadError> {
         if let Err(error) = &result {
-            tracing::warn!(target: target!(), %error, "the image was not written as a snapshot, so older records stay in the log");
+            tracing::warn!(target: target!(), %error, reason = reason(&error), "the image was not written as a snapshot, so older records stay in the log");
         }
         let written = Some((self.rt.monotonic(), result.clone()));
         self.published.change_quietly(|published| published.written = written);

@@ -21,7 +21,7 @@ use crate::files::steps::{for_all, write_meta_properties};
 use crate::sync::guard::guard;
 use crate::sync::oneshot::{Receiver, oneshot};
 use crate::sync::{Mutex, OnceLock};
-use crate::values::error::fences;
+use crate::values::error::{fences, reason};
 use crate::values::target::target;
 use kraftlog_codecs::meta_properties::MetaProperties;
 use kraftlog_io::task::UnblockDrop;
@@ -188,7 +188,7 @@ impl IdentityFiles {
         for (index, written) in results.into_iter().enumerate() {
             if let Err(cause) = written {
                 let dir = self.state.lock().files[index].dir.clone();
-                tracing::error!(target: target!(), dir = %dir.display(), %cause, "log directory is offline until the next start");
+                tracing::error!(target: target!(), dir = %dir.display(), %cause, reason = reason(&cause), "log directory is offline until the next start");
             }
         }
         Ok(self.write_one(disk, last, id).await?)

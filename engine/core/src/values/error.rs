@@ -50,6 +50,8 @@ pub fn io_kind(error: &IoError) -> ErrorKind {
         IoErrorKind::NoSpace => ErrorKind::Retry,
         IoErrorKind::PermissionDenied | IoErrorKind::ReadOnly => ErrorKind::Refused,
         IoErrorKind::NotFound | IoErrorKind::AlreadyExists | IoErrorKind::NotADirectory => ErrorKind::Invalid,
+        // For example, a file that is mounted by itself cannot be replaced.
+        _ if error.cause.kind() == std::io::ErrorKind::ResourceBusy => ErrorKind::Refused,
         _ => ErrorKind::Corrupt,
     }
 }
@@ -57,6 +59,12 @@ pub fn io_kind(error: &IoError) -> ErrorKind {
 /// True if after this failure the state of the disk is unknown, so that the log must be fenced.
 pub(crate) fn fences(error: &IoError) -> bool {
     matches!(error.op, kraftlog_io::Op::Sync | kraftlog_io::Op::SyncDir)
+}
+
+/// The causes of an error in one line, for the field `reason` of an event. The text of the error itself lacks them.
+pub(crate) fn reason(error: &dyn std::error::Error) -> Option<String> {
+    let causes = std::iter::successors(error.source(), |cause| cause.source());
+    causes.map(ToString::to_string).reduce(|line, cause| format!("{line}: {cause}"))
 }
 
 /// Why an entry with the name of a segment or snapshot cannot be used.

@@ -10,6 +10,7 @@ use crate::contents::state::STATE_FILE;
 use crate::files::foreign_change::{ForeignChange, Look};
 use crate::files::steps::FILE_MODE;
 use crate::lane::shared::state::LogLane;
+use crate::values::error::reason;
 use crate::values::target::target;
 use kraftlog_codecs::names;
 use kraftlog_io::{IoError, IoErrorKind, atomic};
@@ -114,7 +115,7 @@ impl LogLane {
         let state = self.state(false, |_, state| state.is_segment_changed = true);
         let path = part_dir.join(STATE_FILE);
         if let Err(cause) = atomic::replace(disk, &path, state.as_bytes(), FILE_MODE).await {
-            tracing::error!(target: target!(), %cause, "the next open may not notice that records are lost");
+            tracing::error!(target: target!(), %cause, reason = reason(&cause), "the next open may not notice that records are lost");
         }
     }
 }

@@ -35,6 +35,7 @@ use crate::lane::shared::order::Hold;
 use crate::lane::shared::received::{Belongs, check_received, is_ahead};
 use crate::lane::shared::snapshots::check_is_newer;
 use crate::lane::shared::state::LogLane;
+use crate::values::error::reason;
 use crate::values::ids::{Offset, SnapshotId};
 use crate::values::snapshot::receive_error::SnapshotReceiveError;
 use crate::values::snapshot::write_error::SnapshotWriteError;
@@ -214,7 +215,7 @@ impl LogLane {
             disk.sync_dir(part_dir).await
         };
         if let Err(cause) = removed.await {
-            tracing::warn!(target: target!(), %cause, path = %cause.path.display(), "an old snapshot is removed by the next open");
+            tracing::warn!(target: target!(), %cause, reason = reason(&cause), "an old snapshot is removed by the next open");
             self.fence_if_unknown(&cause);
         }
     }

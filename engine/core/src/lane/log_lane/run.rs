@@ -11,7 +11,7 @@ use crate::lane::shared::failure::Outcome;
 use crate::lane::shared::ops::LogOp;
 use crate::lane::shared::state::{LogLane, Shared};
 use crate::sync::queue::Woken;
-use crate::values::error::QueueClosed;
+use crate::values::error::{QueueClosed, reason};
 use crate::values::target::target;
 use kraftlog_io::task::{move_to_helper, move_to_task};
 use std::panic::resume_unwind;
@@ -39,7 +39,7 @@ impl LogLane {
                 Woken::Closed => {
                     move_to_helper().await;
                     if let Err(error) = lane.close().await {
-                        tracing::warn!(target: target!(), %error, "the log could not be closed cleanly; the next open scans it");
+                        tracing::warn!(target: target!(), %error, reason = reason(&error), "the log could not be closed cleanly; the next open scans it");
                     }
                     return;
                 }

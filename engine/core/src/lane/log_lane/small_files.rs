@@ -9,7 +9,7 @@ use crate::files::steps::FILE_MODE;
 use crate::lane::shared::state::{LogLane, StateFile};
 use crate::metrics::Metrics;
 use crate::recover::keep::empty_cut_dir;
-use crate::values::error::fences;
+use crate::values::error::{fences, reason};
 use crate::values::ids::Offset;
 use crate::values::target::target;
 use kraftlog_codecs::features::MetadataVersion;
@@ -64,7 +64,7 @@ impl LogLane {
             return Err(error);
         }
 
-        tracing::warn!(target: target!(), %error, "index entries are written later; the next open rebuilds the index if they are lost");
+        tracing::warn!(target: target!(), %error, reason = reason(&error), "index entries are written later; the next open rebuilds the index if they are lost");
         Ok(())
     }
 
@@ -169,7 +169,7 @@ impl LogLane {
             }
             Err(cause) if fences(cause) => drop(self.shared.fence(cause.clone())),
             Err(cause) => {
-                tracing::warn!(target: target!(), %cause, path = %cause.path.display(), "a small file was not replaced")
+                tracing::warn!(target: target!(), %cause, reason = reason(&cause), "a small file was not replaced")
             }
         }
         replaced?;

@@ -17,6 +17,7 @@ use crate::lane::shared::ops::{Asked, LogOp, TruncateTo};
 use crate::lane::shared::order::Order;
 use crate::lane::shared::state::LogLane;
 use crate::recover::index_files::IndexFiles;
+use crate::values::error::reason;
 use crate::values::ids::Offset;
 use crate::values::outcome::append::AppendError;
 use crate::values::outcome::read::{ReadError, Wanted};
@@ -215,7 +216,7 @@ impl LogLane {
         // From now on, a torn write is at most as large as a group again.
         match self.write_epochs_and_state().await {
             Err(cause) if self.is_full(&cause) => {
-                tracing::warn!(target: target!(), %cause, "the next append writes the small files");
+                tracing::warn!(target: target!(), %cause, reason = reason(&cause), "the next append writes the small files");
                 self.state_file.group_bytes_max = 0;
                 Ok(())
             }
