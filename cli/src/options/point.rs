@@ -15,6 +15,8 @@ use std::time::Duration;
 /// Explains the values in `--help`.
 pub(crate) const HELP: &str = "OFFSET|TIME is the last record to include: an offset, a time (2026-11-30T22:00Z; without a zone \
     it is local time), or an age (90m, 12h, '2 days ago').";
+/// For a value that is not valid. It can be the start of a range, too.
+const FORMS: &str = "write an offset, a time (2026-11-30T22:00Z; without a zone it is local time), or an age (90m, 12h, '2 days ago')";
 const WITH_OFFSET: &str = "write the time with its offset and no zone, such as 2026-11-30T23:00+01:00";
 
 /// The last record to include.
@@ -106,7 +108,7 @@ pub(crate) fn duration(text: &str) -> Result<Duration, &'static str> {
 fn parse(text: &str) -> Result<(Point, Point), String> {
     if let Ok(offset) = text.parse() {
         let point = Point::Offset(offset);
-        return (0..i64::MAX).contains(&offset).then_some((point, point)).ok_or_else(|| HELP.to_owned());
+        return (0..i64::MAX).contains(&offset).then_some((point, point)).ok_or_else(|| FORMS.to_owned());
     }
 
     let text = &in_iso_form(text);
@@ -158,14 +160,14 @@ fn time(text: &str, pieces: &Pieces<'_>) -> Result<ZonedDateTime, String> {
         return text
             .parse()
             .map(|time: Timestamp| time.to_zoned_datetime(TimeZone::UTC))
-            .map_err(|_| HELP.to_owned());
+            .map_err(|_| FORMS.to_owned());
     }
 
     let zoned = if has_zone {
         text.parse::<ZonedDateTime>().map_err(|error| format!("{error}; {WITH_OFFSET}"))?
     } else {
         let zone = local_zone().map_err(|unknown| format!("{unknown}; {WITH_OFFSET}"))?;
-        zone.to_zoned_datetime(typed(pieces)).map_err(|_| HELP)?
+        zone.to_zoned_datetime(typed(pieces)).map_err(|_| FORMS)?
     };
 
     if pieces.offset().is_none() && zoned.time_zone().to_ambiguous_timestamp(typed(pieces)).is_ambiguous() {
@@ -190,8 +192,8 @@ fn age(text: &str) -> Result<Timestamp, String> {
         } else {
             "a time needs its date, and an age its unit"
         };
-        return Err(format!("{why}. {HELP}"));
+        return Err(format!("{why}; {FORMS}"));
     }
     let time = text.parse::<Span>().and_then(|span| ZonedDateTime::now().checked_sub(span.abs()));
-    time.map(|time| time.timestamp()).map_err(|_| HELP.to_owned())
+    time.map(|time| time.timestamp()).map_err(|_| FORMS.to_owned())
 }
