@@ -43,7 +43,7 @@ pub use read::{
     is_archive_or_store,
 };
 pub use schedule::Schedule;
-pub use source::Source;
+pub use source::{Source, UnsoundOrigin};
 pub use store::{
     ClusterBackups, Listing, Location, MixedLine, Store, StoreOptions, has_archive_ending, unused_settings,
 };

@@ -32,7 +32,7 @@ pub struct Manifest {
     pub start_time_ms: Option<i64>,
     /// The time of its last record.
     pub end_time_ms: i64,
-    /// False if the replay of the writer had findings, such as a record of a newer Kafka.
+    /// False if the replay of the writer had findings, such as a record of a newer Kafka, or if the directory was not sound.
     pub is_sound: bool,
     /// True if all these findings are of what the writer did not understand.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -1,15 +1,21 @@
 //! The directory that is backed up. It is read as every other command reads it, also beside its node.
+//!
+//! Damage that `restore` would refuse does not prevent a backup if the state can be replayed to the end of the log. Examples are an empty
+//! `quorum-state`, a changed byte before the newest snapshot, and a partition that the log does not know. Such a backup is not sound.
 
 use crate::error::{BackupError, repeated};
 use crate::manifest::Traces;
 use crate::progress::OnProgress;
-use crate::source::Source;
+use crate::source::{FINDINGS_FILE, FINDINGS_MAX, Source};
 use kraftlog_core::Offset;
 use kraftlog_core::codecs::batch::BatchHeader;
+use kraftlog_core::codecs::names::QUORUM_STATE;
 use kraftlog_core::codecs::uuid::Uuid;
 use kraftlog_core::io::rt::block_on;
 use kraftlog_core::io::{Disk, IoErrorKind};
-use kraftlog_tools::offline::{Directory, Excerpt, ExcerptFile, Target, Verdict, VerifyOptions};
+use kraftlog_tools::offline::{
+    Directory, Excerpt, ExcerptFile, Finding, Kind, NodeReport, Target, Verdict, VerifyOptions,
+};
 use kraftlog_tools::restore::{LogCopy, OBSERVER_MARKER};
 use std::collections::HashMap;
 use std::path::Path;
@@ -28,6 +34,10 @@ pub(crate) struct Origin {
     pub(crate) topics: HashMap<Uuid, Option<String>>,
     /// The part from its newest snapshot on.
     pub(crate) newest: Excerpt,
+    /// See `Archive::origin_findings`.
+    pub(crate) findings: Vec<String>,
+    /// Why a restore would not take it. This is the error if the backup has the same damage.
+    refusal: Option<BackupError>,
 }
 
 impl Origin {
@@ -41,10 +51,16 @@ impl Origin {
             BackupError::Io(error) => error.kind() == IoErrorKind::NotFound,
             _ => matches!(error, BackupError::FailedCheck { .. }),
         };
-        repeated(may_have_changed, || work(&Origin::read(source, progress)?))
+        repeated(may_have_changed, || {
+            let origin = Origin::read(source, progress)?;
+            match (work(&origin), origin.refusal) {
+                (Err(BackupError::FailedCheck { .. }), Some(refusal)) => Err(refusal),
+                (result, _) => result,
+            }
+        })
     }
 
-    /// Refuses damage that `restore` would refuse. Bytes that are not understood are backed up.
+    /// Bytes that are not understood are backed up.
     fn read(source: &Source, progress: OnProgress<'_>) -> Result<Origin, BackupError> {
         let disk = source.disk();
         let path = source.path();
@@ -55,18 +71,30 @@ impl Origin {
         if directory.report.log.is_none() && directory.report.doubts().next().is_none() {
             return Err(nothing("metadata log"));
         }
-        refuse_if_unusable(&*disk, path, &directory)?;
+
+        let refusal = refuse_if_unusable(&*disk, path, &directory).err();
+        let newest = block_on(directory.excerpt(&*disk, Offset(i64::MAX), false));
+        let is_readable = newest.as_ref().is_ok_and(|newest| has_whole_state(&directory.report, newest));
+
+        let mut findings = source.unsound_origin()?.map(|origin| origin.findings).unwrap_or_default();
+        if refusal.is_some() {
+            findings.extend(damage(&directory.report));
+        }
+        let refusal = match refusal {
+            Some(refusal) if !is_readable || findings.is_empty() => return Err(refusal),
+            other => other,
+        };
+        let newest = newest?;
 
         let cluster_id = directory.report.cluster_id.clone().filter(|id| id.len() <= CLUSTER_ID_BYTES_MAX);
         let cluster_id = cluster_id.ok_or_else(|| nothing("cluster id in a meta.properties"))?;
 
-        let newest = block_on(directory.excerpt(&*disk, Offset(i64::MAX), false))?;
         if newest.end == Offset::ZERO {
             return Err(nothing("records"));
         }
 
         let topics = block_on(directory.topics(&*disk))?;
-        Ok(Origin { disk, source: source.clone(), directory, cluster_id, topics, newest })
+        Ok(Origin { disk, source: source.clone(), directory, cluster_id, topics, newest, findings, refusal })
     }
 
     /// See [`Directory::excerpt`]. The copy of an observer stays one.
@@ -74,6 +102,15 @@ impl Origin {
         let mut excerpt = block_on(self.directory.excerpt(&*self.disk, reach, adds_newest_snapshot))?;
         if block_on(self.disk.stat(&self.directory.place.home.join(OBSERVER_MARKER)))?.is_some() {
             excerpt.files.insert(0, (OBSERVER_MARKER.into(), ExcerptFile::Bytes(Vec::new())));
+        }
+
+        // A restore refuses a vote that it cannot read, but needs none.
+        if self.directory.report.findings.iter().any(|finding| finding.kind == Kind::QuorumStateInvalid) {
+            excerpt.files.retain(|(path, _)| !path.ends_with(QUORUM_STATE));
+        }
+        if !self.findings.is_empty() {
+            let text = self.findings.join("\n") + "\n";
+            excerpt.files.insert(0, (FINDINGS_FILE.into(), ExcerptFile::Bytes(text.into())));
         }
         Ok(excerpt)
     }
@@ -121,4 +158,30 @@ pub(crate) fn refuse_if_unusable(
             .loss()
             .map_or(Ok(()), |loss| Err(BackupError::Incomplete { dir, finding: Box::new(loss.clone()) })),
     }
+}
+
+/// True if its cluster is known, and if `newest` has the state at the end of the log, as far as the files of that log show.
+fn has_whole_state(report: &NodeReport, newest: &Excerpt) -> bool {
+    let Some(log) = &report.log else { return false };
+
+    let is_identified = report.cluster_id.is_some() && report.verdict() != Verdict::Foreign;
+    let reaches_end = newest.end > Offset::ZERO
+        && (log.last_epoch, log.end) == (newest.last_epoch, newest.end)
+        && log.snapshots.iter().all(|id| id.end_offset <= newest.end);
+    // A loss without an offset is only concluded from the partitions beside the log.
+    let has_lost_end = report.lost_end().is_some_and(|loss| loss.offset.is_some());
+    let is_damaged = report.doubts().any(|doubt| doubt.forbids_start() && doubt.offset >= Some(newest.start));
+
+    is_identified && reaches_end && !has_lost_end && !is_damaged
+}
+
+/// The first findings, each in one line.
+fn damage(report: &NodeReport) -> impl Iterator<Item = String> {
+    let findings = report.findings.iter().filter(|finding| !finding.is_not_understood());
+
+    findings.take(FINDINGS_MAX).map(|Finding { kind, path, offset, expected, found, .. }| {
+        let offset = offset.map(|offset| format!(", offset {offset}")).unwrap_or_default();
+        let text = format!("{}: {}{offset}: expected {expected}, found {found}", kind.name(), path.display());
+        text.replace('\n', " ")
+    })
 }

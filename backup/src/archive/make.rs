@@ -34,6 +34,7 @@ pub struct Archive {
     name: BackupName,
     findings: Vec<Finding>,
     not_understood: Vec<Finding>,
+    origin_findings: Vec<String>,
     pub(crate) sum: Sum,
     pub(crate) content: Excerpt,
 }
@@ -42,7 +43,7 @@ impl Archive {
     /// Backs up a log directory, also beside its node. The backup reaches as far back as the directory does.
     ///
     /// # Errors
-    /// [`BackupError`], also for a directory with damage that `restore` would not take.
+    /// [`BackupError`], also if the state cannot be replayed to the end of the log.
     pub fn make(
         dir: &Path,
         options: &BackupOptions,
@@ -83,9 +84,20 @@ impl Archive {
         &self.findings
     }
 
-    /// True if it has no findings, or only those that are [not understood](Finding::is_not_understood).
+    /// The first findings of the directory, if a restore would not take it. The archive has the state at the end of the log, but is
+    /// not sound, and each reader warns of it. The texts have names from files: escape them for a terminal.
+    pub fn origin_findings(&self) -> &[String] {
+        &self.origin_findings
+    }
+
+    /// True if it has neither [`findings`](Archive::findings) nor [`origin_findings`](Archive::origin_findings).
+    pub fn is_sound(&self) -> bool {
+        self.findings.is_empty() && self.origin_findings.is_empty()
+    }
+
+    /// True if it is sound, apart from findings that are [not understood](Finding::is_not_understood).
     pub fn is_intact(&self) -> bool {
-        self.findings.iter().all(Finding::is_not_understood)
+        self.origin_findings.is_empty() && self.findings.iter().all(Finding::is_not_understood)
     }
 
     /// The findings and notes that are [not understood](Finding::is_not_understood). The remedy of each says what this prevents, and
@@ -113,6 +125,15 @@ impl Archive {
         if begins_earlier && needs_more {
             archive = Archive::checked(origin, origin.excerpt(reach, true)?, options, progress);
         }
+        // A record that cannot be decoded is no gap in the log, so the excerpts above have it.
+        if begins_earlier
+            && !origin.findings.is_empty()
+            && matches!(archive, Err(BackupError::FailedCheck { .. }))
+        {
+            archive =
+                Archive::checked(origin, origin.excerpt(origin.newest.start, false)?, options, progress);
+        }
+
         let archive = archive?;
         if options.recipients.is_empty() { Ok(archive) } else { archive.encrypted(origin, options) }
     }
@@ -130,7 +151,8 @@ impl Archive {
         let sum = file.finish();
         let Checked { findings, not_understood } = check(origin, &content, &path, dir.path(), progress)?;
         let name = BackupName::new(&origin.cluster_id, &content, &sum, false);
-        Ok(Archive { _dir: dir, path, name, findings, not_understood, sum, content })
+        let origin_findings = origin.findings.clone();
+        Ok(Archive { _dir: dir, path, name, findings, not_understood, origin_findings, sum, content })
     }
 
     fn encrypted(self, origin: &Origin, options: &BackupOptions) -> Result<Archive, BackupError> {

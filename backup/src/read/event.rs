@@ -2,6 +2,7 @@
 
 use crate::clock::TimeJump;
 use crate::error::BackupError;
+use crate::source::{Source, UnsoundOrigin};
 use kraftlog_core::Offset;
 use kraftlog_tools::offline::Progress;
 
@@ -38,6 +39,8 @@ pub enum ReadEvent<'a> {
     WithoutManifest(&'a StoredArchive),
     /// A time was asked for, but the times of the records jump. The state may not be the one that the cluster had then.
     UnsureTime(TimeJump),
+    /// A backup that is read was made of a directory that was not sound.
+    UnsoundOrigin(&'a UnsoundOrigin),
 }
 
 /// An archive in a store. A reader takes its name in the place of the store.
@@ -53,4 +56,12 @@ pub struct StoredArchive {
 /// For the functions that only report progress.
 pub(super) fn progress_to(on: OnRead<'_>) -> impl Fn(Progress) + Sync {
     move |progress| on(ReadEvent::Progress(progress))
+}
+
+/// For each backup that the caller gets.
+pub(super) fn tell_of_origin(source: &Source, on: OnRead<'_>) -> Result<(), BackupError> {
+    if let Some(origin) = source.unsound_origin()? {
+        on(ReadEvent::UnsoundOrigin(&origin));
+    }
+    Ok(())
 }

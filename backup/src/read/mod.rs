@@ -14,6 +14,7 @@
 //! | wrong key | as for damage | as for damage | wrong key |
 //! | no key | as for damage | fails: with the key, there would be no gap | not replayed; the hash is compared |
 //! | newer format | fails | fails | not sound |
+//! | its directory was not sound | takes an intact one with the same end, or warns | warns | not sound |
 //!
 //! A line with the backups of several clusters is refused before any backup is read; see `store/mixed_line.rs`.
 //!

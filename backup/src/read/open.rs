@@ -2,7 +2,7 @@
 
 use super::damage_rules::{Attempts, Candidate, download};
 use super::error::ReadError;
-use super::event::{OnRead, ReadEvent};
+use super::event::{OnRead, ReadEvent, tell_of_origin};
 use super::kind::{Kind, from_root, has_name_of_archive};
 use super::lines::{readable_lines, stored, tell_of_newer_archive, tell_of_other_lines};
 use super::options::ReadOptions;
@@ -99,6 +99,7 @@ impl Reader {
             Kind::Stored(place, file) => download(&place, &file, None, &self.options, on)?,
             Kind::Store(store) => self.pick(&store, point, on)?,
         };
+        tell_of_origin(&source, on)?;
 
         self.opened.retain(|known| known.source.upgrade().is_some());
         self.opened.push(Opened { name: full_name, point: store_point, source: source.downgrade() });

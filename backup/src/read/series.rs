@@ -2,7 +2,7 @@
 
 use super::damage_rules::{Attempts, Candidate};
 use super::error::ReadError;
-use super::event::{OnRead, ReadEvent};
+use super::event::{OnRead, ReadEvent, tell_of_origin};
 use super::kind::Kind;
 use super::lines::{readable_lines, tell_of_newer_archive, tell_of_other_lines};
 use super::open::Reader;
@@ -122,6 +122,7 @@ impl LineCursor<'_> {
         while let Some(backup) = self.next_backup().cloned() {
             let candidate = Candidate { store: &self.store, line: &self.line, backup: &backup };
             if let Some(source) = self.attempts.unpack(candidate, candidate.manifest(), self.options, on)? {
+                tell_of_origin(&source, on)?;
                 self.last = Some(backup);
                 return Ok(Some(source));
             }

@@ -10,11 +10,12 @@ use crate::error::{BackupError, Obstacle};
 use crate::line::Line;
 use crate::manifest::Manifest;
 use crate::name::BackupName;
+use crate::source::UnsoundOrigin;
 use crate::store::{Listing, Store};
 use kraftlog_core::Offset;
 use kraftlog_core::io::Rt;
 use kraftlog_core::io::rt::block_on;
-use kraftlog_tools::offline::{Age, Directory, NodeReport, Target, VerifyOptions};
+use kraftlog_tools::offline::{Age, Directory, NodeReport, Point, Target, VerifyOptions};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
@@ -33,7 +34,7 @@ pub(super) struct StoreCheck<'a> {
 
 /// A backup whose hash is right.
 enum Checked {
-    Replayed(Box<NodeReport>),
+    Replayed(Box<NodeReport>, Option<UnsoundOrigin>),
     OnlyHashed(Box<Manifest>),
 }
 
@@ -84,9 +85,10 @@ impl StoreCheck<'_> {
 
         let mut report = LineReport::new(line.clone(), LineSummary::of(store, line));
 
-        let all = if self.options.deep { line.present().count() } else { 1 };
+        let backups = self.backups_to_read(line);
+        let all = backups.len();
         let mut unusable = BTreeSet::new();
-        for (done, backup) in line.present().rev().take(all).enumerate() {
+        for (done, backup) in backups.into_iter().enumerate() {
             if self.options.deep {
                 (self.on)(ReadEvent::Checked { done, all });
             }
@@ -115,10 +117,22 @@ impl StoreCheck<'_> {
         Ok(report)
     }
 
+    /// The newest first. Without `deep`, only the one that a reader tries first.
+    fn backups_to_read<'l>(&'l self, line: &'l Line) -> Vec<&'l BackupName> {
+        let newest_first = line.present().rev();
+        if self.options.deep {
+            return newest_first.collect();
+        }
+
+        let best_first = self.store.backups_at(line, Point::End).map(|(name, _)| name);
+        best_first.filter(|name| !line.missing.contains(name)).chain(newest_first).take(1).collect()
+    }
+
     /// Adds its result to the report. Returns false if the backup cannot be used with any key.
     fn check_into(&self, candidate: Candidate<'_>, report: &mut LineReport) -> Result<bool, BackupError> {
         match self.check(candidate) {
-            Ok(Checked::Replayed(node)) => {
+            Ok(Checked::Replayed(node, origin)) => {
+                report.problems.extend(origin.map(Problem::UnsoundOrigin));
                 report.replayed += 1;
                 if report.not_understood.is_empty() {
                     report.not_understood.extend(node.not_understood().cloned());
@@ -172,7 +186,7 @@ impl StoreCheck<'_> {
             let why = "its content is not what its name says".to_owned();
             return Err(BackupError::Damaged { name: candidate.name(), why });
         }
-        Ok(Checked::Replayed(Box::new(report)))
+        Ok(Checked::Replayed(Box::new(report), source.unsound_origin()?))
     }
 
     /// True if the retention of a writer has removed it since the listing.

@@ -4,6 +4,7 @@ use super::event::StoredArchive;
 use super::summary::LineSummary;
 use crate::error::{BackupError, Obstacle};
 use crate::line::Line;
+use crate::source::UnsoundOrigin;
 use crate::store::{Location, MixedLine};
 use kraftlog_core::Offset;
 use kraftlog_tools::offline::{Age, Finding};
@@ -69,6 +70,8 @@ pub enum Problem {
     OutOfReach(BackupError),
     /// It has the backups of several clusters. None of them was checked.
     MixedLine(MixedLine),
+    /// The directory of this backup was not sound.
+    UnsoundOrigin(UnsoundOrigin),
 }
 
 /// The greater one is worse. `Display` has the words of `kraftlog verify`.
@@ -146,6 +149,7 @@ impl Problem {
             Problem::InColdStorage(_) => StoreVerdict::NotReplayed,
             Problem::Findings(_)
             | Problem::WrittenUnsound(_)
+            | Problem::UnsoundOrigin(_)
             | Problem::OutOfReach(_)
             | Problem::MixedLine(_) => StoreVerdict::NotSound,
             Problem::TooOld(_) => StoreVerdict::TooOld,

@@ -8,7 +8,7 @@ use super::kind::Kind;
 use super::open::Reader;
 use super::store_check::StoreCheck;
 use super::store_report::{StoreReport, StoreVerdict};
-use crate::source::Source;
+use crate::source::{Source, UnsoundOrigin};
 use kraftlog_core::Offset;
 use kraftlog_core::io::rt::block_on;
 use kraftlog_core::io::{PortableDisk, Rt};
@@ -50,6 +50,8 @@ pub struct Verification {
     pub ages: Vec<Age>,
     /// True if these logs were replayed: on request, or because all of them are backups. A store has its own numbers.
     pub is_replayed: bool,
+    /// The backups among these logs whose directories were not sound. Each counts as [`StoreVerdict::NotSound`].
+    pub unsound_origins: Vec<UnsoundOrigin>,
 }
 
 /// The verdict on all names. `Display` has the words of `kraftlog verify`.
@@ -88,7 +90,8 @@ impl Verification {
         }
 
         let too_old = self.ages.iter().filter(|age| age.is_too_old).map(|_| StoreVerdict::TooOld);
-        let worst = self.stores.iter().map(StoreReport::verdict).chain(too_old).max();
+        let not_sound = self.unsound_origins.first().map(|_| StoreVerdict::NotSound);
+        let worst = self.stores.iter().map(StoreReport::verdict).chain(too_old).chain(not_sound).max();
         OverallVerdict::OfBackups(worst.unwrap_or(StoreVerdict::Sound))
     }
 
@@ -120,7 +123,13 @@ impl Reader {
         // A store alone has no log to be compared with. So it needs no key, and may have several lines.
         let is_alone = stores.len() == 1 && request.names.len() == 1 && request.nodes.is_empty();
         let mut found = if is_alone {
-            Verification { stores: Vec::new(), logs: None, ages: Vec::new(), is_replayed: false }
+            Verification {
+                stores: Vec::new(),
+                logs: None,
+                ages: Vec::new(),
+                is_replayed: false,
+                unsound_origins: Vec::new(),
+            }
         } else {
             self.verify_logs(request, rt, on)?
         };
@@ -169,6 +178,15 @@ impl Reader {
             let now = rt.now();
             ages.extend(logs.nodes.iter().map(|node| block_on(LogCopy::age(disk, &node.path, age_max, now))));
         }
-        Ok(Verification { stores: Vec::new(), logs: Some(logs), ages, is_replayed: options.deep })
+
+        let origins = sources.iter().filter_map(|source| source.unsound_origin().transpose());
+        let unsound_origins = origins.collect::<Result<_, _>>()?;
+        Ok(Verification {
+            stores: Vec::new(),
+            logs: Some(logs),
+            ages,
+            is_replayed: options.deep,
+            unsound_origins,
+        })
     }
 }

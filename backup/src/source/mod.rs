@@ -4,6 +4,10 @@
 //! plan, and error of the engine has this name, and no text has to be corrected afterwards.
 
 mod named_disk;
+mod origin_findings;
+
+pub use origin_findings::UnsoundOrigin;
+pub(crate) use origin_findings::{FINDINGS_FILE, FINDINGS_MAX};
 
 use crate::error::{BackupError, at};
 use crate::progress::OnProgress;

@@ -115,13 +115,21 @@ impl Store {
     /// The backups of a line that have the state at a point, the best first, each with its manifest or why that cannot be read. If the
     /// point is after the end of the line, these are the newest ones. Each step of the iterator can send requests.
     ///
-    /// A [mixed line](Store::mixed_line) gives none.
+    /// Of those with the same end, the intact ones come first. A [mixed line](Store::mixed_line) gives none.
     pub fn backups_at<'a>(
         &'a self,
         line: &'a Line,
         point: Point,
     ) -> impl Iterator<Item = (&'a BackupName, Result<Manifest, BackupError>)> {
-        let with_manifests = line.candidates(point).into_iter().map(|name| (name, self.manifest(line, name)));
+        let candidates = line.candidates(point);
+        let groups = candidates.chunk_by(|one, other| one.position() == other.position()).map(<[_]>::to_vec);
+        let with_manifests = Vec::from_iter(groups).into_iter().flat_map(|same_end| {
+            let mut group =
+                Vec::from_iter(same_end.into_iter().map(|name| (name, self.manifest(line, name))));
+            group.sort_by_key(|(_, manifest)| manifest.as_ref().is_ok_and(|manifest| !manifest.is_intact()));
+            group
+        });
+
         with_manifests.filter(move |(name, manifest)| match (point, manifest) {
             (Point::TimeMs(time), Ok(manifest)) => {
                 let is_newest =

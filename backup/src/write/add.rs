@@ -59,6 +59,8 @@ pub struct Backup {
     pub is_first: bool,
     /// True if it is new and not encrypted, although the store has encrypted backups.
     pub is_plain_beside_encrypted: bool,
+    /// See [`Archive::origin_findings`]. With these, the retention removes nothing. A backup that is not new is still sound.
+    pub origin_findings: Vec<String>,
 }
 
 /// One attempt at a backup.
@@ -73,6 +75,11 @@ pub(super) struct Addition<'a> {
 pub(super) type MakeRoom<'a> = &'a mut dyn FnMut(&mut Inventory, &str, &BackupName) -> bool;
 
 impl Backup {
+    /// True if neither the backup nor its directory has findings.
+    pub fn is_sound(&self) -> bool {
+        self.manifest.is_sound && self.origin_findings.is_empty()
+    }
+
     /// One about which there is nothing to report, not even that it is new.
     fn without_remarks(line: &Line, name: &BackupName, manifest: Manifest) -> Backup {
         Backup {
@@ -87,6 +94,7 @@ impl Backup {
             much_newer: None,
             is_first: false,
             is_plain_beside_encrypted: false,
+            origin_findings: Vec::new(),
         }
     }
 
@@ -116,7 +124,7 @@ impl Addition<'_> {
             if let Some(gap) = gap_to_fill(origin, line)? {
                 reach = reach.min(gap.start);
             } else if let Some(backup) = self.unchanged(line, previous)? {
-                return Ok(backup);
+                return Ok(Backup { origin_findings: origin.findings.clone(), ..backup });
             }
         }
 
@@ -130,7 +138,7 @@ impl Addition<'_> {
 
         let archive = Archive::of(origin, reach, options, progress)?;
         let name = archive.name().clone();
-        let is_sound = archive.findings().is_empty();
+        let is_sound = archive.is_sound();
         let manifest = Manifest {
             format: FORMAT,
             archive: name.to_string(),
@@ -149,7 +157,10 @@ impl Addition<'_> {
 
         let manifest = loop {
             match repeated(was_removed, || self.upload(&line, &archive, &manifest)) {
-                Err(error) if error.is_full() && make_room(inventory, &line.name, &name) => {}
+                Err(error)
+                    if error.is_full()
+                        && origin.findings.is_empty()
+                        && make_room(inventory, &line.name, &name) => {}
                 uploaded => break uploaded?,
             }
         };
@@ -168,6 +179,7 @@ impl Addition<'_> {
             gap: stored_end.map(|end| end..name.start).filter(|gap| !gap.is_empty()),
             findings: archive.findings().to_vec(),
             not_understood: archive.not_understood().to_vec(),
+            origin_findings: origin.findings.clone(),
             ..Backup::without_remarks(&line, &name, manifest)
         })
     }

@@ -2,7 +2,7 @@
 //!
 //! `writer` joins the steps. They all work on a `listing`, which its `inventory` keeps from one backup to the next.
 //!
-//! 1. `origin.rs` judges the directory, as a restore would. It begins again if a running node has removed a file meanwhile.
+//! 1. `origin.rs` judges the directory. It begins again if a running node has removed a file meanwhile.
 //! 2. `previous` and `continuation` find the backup line that this log continues. The new backup must reach back to its end.
 //! 3. `Directory::excerpt` chooses the snapshot and the bytes of the log. `archive/make.rs` packs them, unpacks and replays the result,
 //!    and then encrypts it.

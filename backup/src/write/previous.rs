@@ -141,7 +141,7 @@ impl Search {
 }
 
 /// True if no further attempt helps, although the store works.
-fn concerns_one_file(error: &BackupError) -> bool {
+pub(super) fn concerns_one_file(error: &BackupError) -> bool {
     match error {
         BackupError::Io(cause) => cause.kind() == IoErrorKind::PermissionDenied,
         _ => error.is_damaged_or_newer() || error.is_in_cold_storage(),

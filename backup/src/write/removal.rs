@@ -1,7 +1,8 @@
 //! Removes old backups.
 //!
 //! A line loses only backups that are older than one which was intact when it was written, and whose hash was compared just now. So the
-//! rest has no new gap, and two programs that remove at the same time leave the newer one of their two.
+//! rest has no new gap, and two programs that remove at the same time leave the newer one of their two. A writer whose directory is
+//! not sound removes nothing.
 //!
 //! The retention removes a manifest durably before it removes the archive. In each backup line, it removes the oldest backups
 //! first. So with one writer, after a power cut, each manifest has its complete archive, an acknowledged backup exists until
@@ -16,7 +17,8 @@
 //! done. Only if that one then fails or crashes can a manifest stay without its archive.
 
 use super::inventory::Inventory;
-use super::retention::{RetentionStop, Rule, StopCause};
+use super::previous::concerns_one_file;
+use super::retention::{Retention, RetentionStop, Rule, StopCause};
 use crate::error::BackupError;
 use crate::line::Line;
 use crate::name::{BackupName, MANIFEST_SUFFIX, owner};
@@ -37,6 +39,8 @@ pub(super) struct RemovalState {
     pub(super) other_stops: Vec<RetentionStop>,
     /// The keys of the backups that are not intact, so that each is read only once.
     pub(super) not_intact: BTreeSet<String>,
+    /// The same for those whose manifest names no damage.
+    counted: BTreeSet<String>,
 }
 
 pub(super) struct Removal<'a> {
@@ -46,6 +50,8 @@ pub(super) struct Removal<'a> {
     pub(super) current: &'a str,
     /// True if that backup is intact, and was read back from the store just now.
     pub(super) is_newest_checked: bool,
+    /// False if its directory was not sound.
+    pub(super) may_remove: bool,
     pub(super) state: &'a mut RemovalState,
     pub(super) progress: OnProgress<'a>,
 }
@@ -117,8 +123,12 @@ impl Removal<'_> {
             return Ok(old.stop);
         }
 
-        let intact = self.newest_intact(line, old.count)?;
-        let count = old.count.min(intact.unwrap_or(0));
+        let intact = if self.may_remove { self.newest_intact(line, old.count)? } else { None };
+        let mut count = old.count.min(intact.unwrap_or(0));
+        if count > 0 {
+            count = count.min(self.first_intact_to_stay(line)?);
+        }
+
         if intact.is_some() {
             self.store.sync(line)?;
             self.remove_first(line, count)?;
@@ -154,6 +164,41 @@ impl Removal<'_> {
         Ok(None)
     }
 
+    /// Returns its place in the line. Backups with findings must not fill the least number, and so push the intact ones out. Each
+    /// manifest costs a request, so this stops at the default of that number.
+    fn first_intact_to_stay(&mut self, line: &Line) -> Result<usize, BackupError> {
+        let mut wanted = self.rule.retention.at_least.min(Retention::AT_LEAST).get();
+        let mut first = 0;
+
+        for (place, name) in line.backups.iter().enumerate().rev() {
+            if wanted > 0 && self.counts(line, name)? {
+                wanted -= 1;
+                first = place;
+            }
+        }
+        Ok(first)
+    }
+
+    /// False if it is known to be missing or not intact.
+    fn counts(&mut self, line: &Line, name: &BackupName) -> Result<bool, BackupError> {
+        let key = line.key(name);
+        if line.missing.contains(name) || self.state.not_intact.contains(&key) {
+            return Ok(false);
+        }
+
+        let is_known =
+            self.state.counted.contains(&key) || (self.is_newest_checked && name == self.rule.newest);
+        let counts = is_known
+            || match self.store.manifest(line, name) {
+                Err(error) if concerns_one_file(&error) => true,
+                manifest => manifest?.is_intact(),
+            };
+
+        let known = if counts { &mut self.state.counted } else { &mut self.state.not_intact };
+        known.insert(key);
+        Ok(counts)
+    }
+
     /// Returns true if it is intact.
     fn download_and_check(&self, line: &Line, name: &BackupName) -> Result<bool, BackupError> {
         let checked = self.store.manifest(line, name).and_then(|manifest| {
@@ -176,6 +221,7 @@ impl Removal<'_> {
             self.store.remove(&line.key(format_args!("{backup}{MANIFEST_SUFFIX}")))?;
             self.store.remove(&line.key(backup))?;
             self.state.not_intact.remove(&line.key(backup));
+            self.state.counted.remove(&line.key(backup));
             done += 1;
             Ok(())
         });

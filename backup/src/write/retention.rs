@@ -37,7 +37,7 @@ const DIFFERENCE_MIN_S: i64 = 60 * 60;
 pub struct Retention {
     /// Each state of this age or less stays.
     pub age: Duration,
-    /// Each line keeps this many backups, however old they are.
+    /// Each line keeps this many backups, however old they are. It also keeps this many intact ones, up to three.
     pub at_least: NonZeroUsize,
     /// A line whose first backup is older than this loses nothing. It limits the harm of an `age` that may be a mistake.
     pub age_max: Duration,
@@ -71,7 +71,7 @@ pub enum StopCause {
     },
     /// The first one is older than [`Retention::age_max`].
     AboveAgeMax,
-    /// No later backup is intact.
+    /// Too few later backups are intact, or the directory of the new one is not sound.
     NoIntactBackup,
     /// A request for a line other than that of the new backup has failed.
     Failed(Arc<BackupError>),

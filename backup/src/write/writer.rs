@@ -100,7 +100,8 @@ impl Writer {
             let before = state.removed;
             let rule = Rule { retention, newest, now };
             let removal =
-                Removal { store, rule, current, is_newest_checked: false, state, progress }.run(inventory);
+                Removal { store, rule, current, is_newest_checked: false, may_remove: true, state, progress }
+                    .run(inventory);
             state.stop_in_full_store = removal.unwrap_or_else(|error| {
                 Some(RetentionStop {
                     line: store.location().name_of(current),
@@ -241,6 +242,7 @@ impl Store {
             rule: Rule { retention, newest: &newest.name, now },
             current: newest.line(),
             is_newest_checked: newest.manifest.is_intact(),
+            may_remove: newest.origin_findings.is_empty(),
             state,
             progress,
         }

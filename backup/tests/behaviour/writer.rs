@@ -133,7 +133,7 @@ fn without_a_later_intact_backup_nothing_goes_and_that_is_reported() {
 
     let last = (3..8).map(|day| on_day(&mut writer, &mut node, (day, day)).unwrap()).last().unwrap();
     assert!(matches!(last.stops[0].cause, StopCause::NoIntactBackup), "{last:?}");
-    assert_eq!(days(&folder.store), [2, 3, 4, 5, 6, 7]);
+    assert_eq!(days(&folder.store), [1, 2, 3, 4, 5, 6, 7]);
 }
 
 #[test]

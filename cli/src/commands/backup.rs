@@ -33,12 +33,13 @@ Targets:
 
 Exit codes:
   0  The backup is stored and sound, or the store has it already
-  1  The backup is stored, but its check has findings, such as records of a newer Kafka
+  1  The backup is stored, but its check has findings, such as records of a newer Kafka, or damage
+     in the directory that does not affect the newest state
   2  An argument, a key, or a setting for S3 is not valid
   3  An I/O error, also in only one of several targets, or a closed pipe with `--to -`. Or old
      backups could not be removed from the line of the new backup, which is then complete
-  5  Refused: for example, the log is empty, has a damaged batch, or has lost its end; or the file
-     of --to exists. A torn write at the end of the log does not prevent a backup
+  5  Refused: for example, the log is empty, is damaged after its newest snapshot, or has lost its
+     end; or the file of --to exists. A torn write at the end of the log does not prevent a backup
 
 JSON, one object for each target that was written:
   kind                    `backup`
@@ -222,7 +223,11 @@ impl Job<'_> {
         )?;
 
         let mut warnings = store_warnings(&written, self.args.no_encryption);
-        warnings.extend(finding_warnings(&written.backup.findings, &written.backup.not_understood));
+        warnings.extend(finding_warnings(
+            &written.backup.origin_findings,
+            &written.backup.findings,
+            &written.backup.not_understood,
+        ));
         warnings.extend(keep.and_then(Keep::warning));
 
         let view = WrittenView {
@@ -232,7 +237,7 @@ impl Job<'_> {
         };
         let result = match written.removal_error {
             Some(error) => Err(failure(error).with(["the new backup is complete".to_owned()])),
-            None if written.backup.manifest.is_sound => Ok(Exit::SOUND),
+            None if written.backup.is_sound() => Ok(Exit::SOUND),
             None => Ok(Exit::FINDINGS),
         };
         let location = writer.store().location();
@@ -246,7 +251,8 @@ impl Job<'_> {
         place.save(name, &archive, progress).map_err(failure)?;
 
         let backup = BackupView::new(place.location().name_of(name), archive.name(), archive.bytes());
-        let warnings = finding_warnings(archive.findings(), archive.not_understood());
+        let warnings =
+            finding_warnings(archive.origin_findings(), archive.findings(), archive.not_understood());
         Ok(Done {
             view: WrittenView { backup, warnings, removed: None },
             new_store: None,
@@ -277,14 +283,14 @@ fn to_stdout(source: &Source, options: &BackupOptions) -> Result<Exit, Failure> 
         Failure::new(Exit::IO, "IoError", format!("the backup on standard output is not complete: {error}"))
     })?;
 
-    for text in finding_warnings(archive.findings(), archive.not_understood()) {
+    for text in finding_warnings(archive.origin_findings(), archive.findings(), archive.not_understood()) {
         say(format_args!("warning: {text}"));
     }
     Ok(verdict(&archive))
 }
 
 fn verdict(archive: &Archive) -> Exit {
-    if archive.findings().is_empty() { Exit::SOUND } else { Exit::FINDINGS }
+    if archive.is_sound() { Exit::SOUND } else { Exit::FINDINGS }
 }
 
 fn print(view: &WrittenView, out: &mut Output) -> Result<(), Failure> {

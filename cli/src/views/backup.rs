@@ -147,7 +147,7 @@ fn stop_warning(stop: &RetentionStop) -> String {
             "its first backup is more than a day older than a --keep with the unit m".to_owned()
         }
         StopCause::NoIntactBackup => {
-            "none of the later backups is intact; `kraftlog verify` with this line says why".to_owned()
+            "the directory or the later backups have findings; `kraftlog verify --deep` shows them".to_owned()
         }
         StopCause::MixedLine => {
             "it has backups of several clusters; `kraftlog verify` with this line names their files"
@@ -160,7 +160,14 @@ fn stop_warning(stop: &RetentionStop) -> String {
 }
 
 /// What was not understood can be among the findings, too.
-pub(crate) fn finding_warnings(findings: &[Finding], not_understood: &[Finding]) -> Vec<String> {
+pub(crate) fn finding_warnings(
+    of_origin: &[String],
+    findings: &[Finding],
+    not_understood: &[Finding],
+) -> Vec<String> {
+    let of_origin = of_origin
+        .iter()
+        .map(|text| format!("the state is saved, but its directory is not sound: {}", printable(text)));
     let damage = findings.iter().filter(|finding| !finding.is_not_understood());
     let damage = damage
         .map(|finding| format!("the backup has every record, but is not sound: {}", fact_in_backup(finding)));
@@ -168,7 +175,7 @@ pub(crate) fn finding_warnings(findings: &[Finding], not_understood: &[Finding])
         .into_iter()
         .map(|limit| format!("the backup has every byte, but not all is understood: {}", sentence(limit)));
 
-    first_ones(damage.chain(not_understood))
+    first_ones(of_origin.chain(damage).chain(not_understood))
 }
 
 /// The next step after a backup for which the store had no room.

@@ -3,7 +3,7 @@
 use super::logs::why_too_old;
 use crate::base::exit::{Failure, chain};
 use crate::base::output::Output;
-use crate::options::source::lines::{mixed_line, mixed_line_choices, summary};
+use crate::options::source::lines::{mixed_line, mixed_line_choices, summary, unsound_origin};
 use crate::views::findings::{fact_in_backup, first_of_each_kind, first_ones, line as print_line, sentence};
 use kraftlog_backup::{LineReport, Location, Problem, StoreReport, StoreVerdict, StoredArchive};
 use kraftlog_tools::verify::Finding;
@@ -123,6 +123,7 @@ impl ProblemView {
                 vec![format!("accepted gap: no backup has offsets {} to {}", gap.start, gap.end - 1)]
             }
             Problem::MixedLine(line) => [vec![mixed_line(line)], mixed_line_choices(line)].concat(),
+            Problem::UnsoundOrigin(origin) => unsound_origin(origin),
             Problem::TooOld(age) => vec![why_too_old(age)],
             other => vec![other.verdict().to_string()],
         };
@@ -171,7 +172,13 @@ pub(super) fn print_next_steps(stores: &[StoreReport], out: &mut Output) -> Resu
 
     // The errors of the others have their next step.
     let needs_step = |problem: &&Problem| {
-        !matches!(problem, Problem::InColdStorage(_) | Problem::OutOfReach(_) | Problem::MixedLine(_))
+        !matches!(
+            problem,
+            Problem::InColdStorage(_)
+                | Problem::OutOfReach(_)
+                | Problem::MixedLine(_)
+                | Problem::UnsoundOrigin(_)
+        )
     };
     let mut verdicts: BTreeSet<StoreVerdict> = problems().filter(needs_step).map(Problem::verdict).collect();
     for store in stores {

@@ -1,6 +1,6 @@
 //! Shows what a reader tells while it works.
 
-use super::lines::{time_jump, without_manifest};
+use super::lines::{time_jump, unsound_origin, without_manifest};
 use crate::base::exit::chain;
 use crate::base::output::say;
 use crate::base::progress::with_bar_at_hand;
@@ -34,6 +34,7 @@ fn message(event: ReadEvent<'_>) -> Option<String> {
              each change; name an offset instead of the time",
             time_jump(&jump)
         ),
+        ReadEvent::UnsoundOrigin(origin) => format!("warning: {}", unsound_origin(origin).join("\n")),
         _ => return None,
     })
 }

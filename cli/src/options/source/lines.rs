@@ -1,8 +1,8 @@
 //! Describes the lines of a store, and the archives that can be named in its place.
 
 use crate::base::clock::{now_ms, time_and_age, utc};
-use crate::base::quoting::quote;
-use kraftlog_backup::{LineSummary, MixedLine, StoredArchive, TimeJump};
+use crate::base::quoting::{printable, quote};
+use kraftlog_backup::{LineSummary, MixedLine, StoredArchive, TimeJump, UnsoundOrigin};
 
 /// What a line has, in one sentence.
 pub(crate) fn summary(line: &LineSummary) -> String {
@@ -51,6 +51,12 @@ pub(crate) fn mixed_line_choices(line: &MixedLine) -> Vec<String> {
         ));
     }
     rows
+}
+
+/// The fact, and then one row for each finding.
+pub(crate) fn unsound_origin(origin: &UnsoundOrigin) -> Vec<String> {
+    let fact = format!("{} is the backup of a directory that was not sound:", quote(&origin.name));
+    [fact].into_iter().chain(origin.findings.iter().map(|text| format!("  {}", printable(text)))).collect()
 }
 
 pub(super) fn without_manifest(archive: &StoredArchive) -> String {

@@ -123,7 +123,7 @@ fn repair_takes_a_damaged_batch_from_a_store() {
         place.tree().into_iter().rfind(|(name, _)| name.starts_with("late/") && name.ends_with(".log"));
     let (name, (_, Some(sound))) = last.unwrap() else { panic!() };
     let mut bytes = sound.clone();
-    bytes[65] ^= 1;
+    bytes[sound.len() - 100] ^= 1;
     place.write(&name, bytes);
     let refusal = run(&place, "backup late --to store", 5, "cannot be backed up");
     expect(place.shell(refusal.err.split_once("see what helps: ").unwrap().1), 1, "CorruptBatch");

@@ -13,6 +13,7 @@ mod set_up;
 mod signals;
 mod staged_s3;
 mod targets;
+mod unsound_directory;
 
 use crate::support::{DYNAMIC, Place, Ran};
 use kraftlog_codecs::metadata::ConfigRecord;

@@ -160,7 +160,11 @@ impl StoreThread {
         let not_understood =
             written.backup.not_understood.iter().filter(|limit| told_kinds.insert(limit.kind.name()));
         let mut warnings = store_warnings(&written, self.plan.is_plain);
-        warnings.extend(finding_warnings(&written.backup.findings, &Vec::from_iter(not_understood.cloned())));
+        warnings.extend(finding_warnings(
+            &written.backup.origin_findings,
+            &written.backup.findings,
+            &Vec::from_iter(not_understood.cloned()),
+        ));
 
         let not_removed = written.removal_error.map(|error| failure(error).sentence);
         warnings.extend(not_removed.map(|why| format!("old backups were not removed: {why}")));

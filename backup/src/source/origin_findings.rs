@@ -1,0 +1,42 @@
+//! What was wrong with the directory of which a backup was made.
+//!
+//! The backup leaves the damaged parts out, so its replay does not show this. The archive has a file with one finding in each line instead.
+//! That file also gives it another name than a sound backup of the same records.
+
+use super::Source;
+use crate::error::{BackupError, at};
+use kraftlog_core::io::Op;
+use std::fs::File;
+use std::io::{ErrorKind, Read};
+
+pub(crate) const FINDINGS_FILE: &str = "kraftlog.findings";
+pub(crate) const FINDINGS_MAX: usize = 10;
+const BYTES_MAX: u64 = 64 << 10;
+
+/// A backup of a directory that was not sound.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct UnsoundOrigin {
+    /// The path or URL of the backup.
+    pub name: String,
+    /// See [`Archive::origin_findings`](crate::Archive::origin_findings). There is at least one.
+    pub findings: Vec<String>,
+}
+
+impl Source {
+    /// `None` for a directory, and for a backup of a sound one.
+    pub(crate) fn unsound_origin(&self) -> Result<Option<UnsoundOrigin>, BackupError> {
+        let Some(dir) = self.named_dir() else { return Ok(None) };
+        let path = dir.local.join(FINDINGS_FILE);
+
+        let mut bytes = Vec::new();
+        match File::open(&path).and_then(|file| file.take(BYTES_MAX).read_to_end(&mut bytes)) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+            read => read.map_err(at(Op::Read, &path))?,
+        };
+
+        let text = String::from_utf8_lossy(&bytes);
+        let findings = Vec::from_iter(text.lines().take(FINDINGS_MAX).map(str::to_owned));
+        Ok((!findings.is_empty()).then(|| UnsoundOrigin { name: dir.name.display().to_string(), findings }))
+    }
+}
