@@ -76,6 +76,12 @@ pub enum BackupError {
     #[error("{} has no key; write one public key in each line, as `age-keygen -y FILE` prints it", path.display())]
     #[non_exhaustive]
     NoRecipient { path: PathBuf },
+    #[error("{name} cannot be used: it is in a log directory, as {} shows. If no node uses that, rename it; otherwise name another place", found.display())]
+    #[non_exhaustive]
+    InLogDir { name: String, found: PathBuf },
+    #[error("{} has both backups and a metadata log; name one line or archive in it, or the log: {}", store.display(), log.display())]
+    #[non_exhaustive]
+    StoreWithLog { store: PathBuf, log: PathBuf },
 }
 
 /// Why an archive cannot be unpacked. Names from the archive are escaped.
@@ -129,9 +135,11 @@ impl BackupError {
             Archive { source: ArchiveFault::Unreadable(_), .. } | Damaged { .. } | Missing { .. } => {
                 ErrorKind::Corrupt
             }
-            Exists { .. } | NothingToBackUp { .. } | Unusable { .. } | Incomplete { .. } => {
-                ErrorKind::Refused
-            }
+            Exists { .. }
+            | NothingToBackUp { .. }
+            | Unusable { .. }
+            | Incomplete { .. }
+            | StoreWithLog { .. } => ErrorKind::Refused,
             Newer { .. } => ErrorKind::Unsupported,
             _ => ErrorKind::Invalid,
         }

@@ -8,6 +8,7 @@ mod pack;
 mod unpack;
 
 pub use layers::is_archive;
+pub(crate) use layout::VERSION_FILE;
 pub use make::Archive;
 pub(crate) use unpack::UNPACKED_BYTES_MAX;
 pub use unpack::unpack;

@@ -40,6 +40,7 @@ impl Kind {
             remote => Store::open(remote, &options.store),
         };
         if location.is_store() {
+            location.refuse_if_ambiguous()?;
             return open(location).map(Kind::Store);
         }
 

@@ -1,9 +1,11 @@
 //! Where a store or a file is.
 
 use super::remote_form::{looks_remote, may_have_secret};
+use crate::archive::VERSION_FILE;
 use crate::error::BackupError;
-use crate::name::{is_line_name, owner};
+use crate::name::{MANIFEST_SUFFIX, is_line_name, owner};
 use kraftlog_core::codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR};
+use std::ffi::OsStr;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
@@ -65,13 +67,30 @@ impl Location {
         Ok(Location::S3 { bucket: bucket.to_owned(), prefix: prefix.trim_matches('/').to_owned() })
     }
 
-    /// True for a bucket, and for a folder that has backups or lines and is no log directory.
+    /// True for a bucket, and for a folder that has lines or is one, whatever else it has. Another folder with backups is a store, too,
+    /// unless it has a metadata log, or has a `meta.properties` and no manifest.
     pub fn is_store(&self) -> bool {
         let Location::Local(path) = self else { return self.split_file().is_none() };
-        let names = std::fs::read_dir(path).into_iter().flatten().flatten();
-        let is_ours = |name: &str| is_line_name(name) || owner(name).is_some();
-        !is_log_dir(path)
-            && names.filter_map(|entry| entry.file_name().into_string().ok()).any(|name| is_ours(&name))
+        let entries = std::fs::read_dir(path).into_iter().flatten().flatten();
+        let mut names = entries.filter_map(|entry| entry.file_name().into_string().ok());
+
+        let is_line = || real_path(path).file_name().and_then(OsStr::to_str).is_some_and(is_line_name);
+        let counts = |name: &str| match file_of_node(path) {
+            None => true,
+            Some(file) => is_line() || (file.ends_with(META_PROPERTIES) && name.ends_with(MANIFEST_SUFFIX)),
+        };
+        names.any(|name| is_line_name(&name) || (owner(&name).is_some() && counts(&name)))
+    }
+
+    /// Refuses to read a store that may be the directory of a node, too. A backup that was unpacked there is only a part of the store.
+    pub(crate) fn refuse_if_ambiguous(&self) -> Result<(), BackupError> {
+        let Location::Local(path) = self else { return Ok(()) };
+        let log = path.join(METADATA_PARTITION_DIR);
+
+        if log.exists() && !path.join(VERSION_FILE).exists() {
+            return Err(BackupError::StoreWithLog { store: path.clone(), log });
+        }
+        Ok(())
     }
 
     /// For what is or would be one file: the place that has it, and its name there.
@@ -132,7 +151,7 @@ impl Location {
     /// Refuses a place to which the backups of `dir` must not go.
     ///
     /// # Errors
-    /// [`BackupError::Location`].
+    /// [`BackupError::Location`], or [`BackupError::InLogDir`] for a new place in the directory of another node.
     pub fn refuse_as_target(&self, dir: &Path) -> Result<(), BackupError> {
         self.refuse_if_mistaken_for_remote()?;
 
@@ -143,10 +162,15 @@ impl Location {
         let Location::Local(path) = self else { return Ok(()) };
         let (path, dir) = (real_path(path), real_path(dir));
         // Kafka does not start with a foreign folder in a log directory.
-        if path.starts_with(dir) || path.ancestors().any(is_log_dir) {
+        if path.starts_with(dir) {
             return refused("it is in a log directory; name a place outside of it, best on another disk");
         }
-        Ok(())
+
+        // A file that somebody has saved in or above a store must not stop its backups.
+        match path.ancestors().find_map(file_of_node) {
+            Some(found) if !self.is_store() => Err(BackupError::InLogDir { name: self.to_string(), found }),
+            _ => Ok(()),
+        }
     }
 }
 
@@ -165,8 +189,9 @@ pub fn has_archive_ending(name: &str) -> bool {
     FILE_ENDINGS.iter().any(|ending| name.ends_with(ending))
 }
 
-fn is_log_dir(path: &Path) -> bool {
-    [META_PROPERTIES, METADATA_PARTITION_DIR].iter().any(|name| path.join(name).exists())
+/// What makes a folder look like a log directory.
+fn file_of_node(dir: &Path) -> Option<PathBuf> {
+    [METADATA_PARTITION_DIR, META_PROPERTIES].iter().map(|name| dir.join(name)).find(|path| path.exists())
 }
 
 /// Without links, as far as it exists.

@@ -12,6 +12,7 @@ mod s3_answers;
 mod set_up;
 mod signals;
 mod staged_s3;
+mod stray_files;
 mod targets;
 mod unsound_directory;
 
