@@ -62,6 +62,24 @@ impl Line {
         self.backups.windows(2).any(|pair| pair[0].cluster != pair[1].cluster)
     }
 
+    /// Leaves out the backups of other clusters, if two signs agree on its own one: that cluster has the highest position, and the most
+    /// backups. With equal numbers, the latest record decides. Otherwise the line stays mixed.
+    pub(crate) fn leave_out_strays(&mut self) {
+        let mut ranks = BTreeMap::<&str, (usize, i64)>::new();
+        for backup in &self.backups {
+            let (count, time_s) = ranks.entry(&backup.cluster).or_default();
+            *count += 1;
+            *time_s = backup.time_s;
+        }
+
+        let Some(own) = self.backups.last().map(|last| last.cluster.clone()) else { return };
+        let own_rank = ranks.remove(own.as_str());
+        if ranks.into_values().max() < own_rank {
+            self.backups.retain(|backup| backup.cluster == own);
+            self.missing.retain(|backup| backup.cluster == own);
+        }
+    }
+
     /// Those whose archive exists, oldest first.
     pub fn present(&self) -> impl DoubleEndedIterator<Item = &BackupName> {
         self.backups.iter().filter(|backup| !self.missing.contains(backup))

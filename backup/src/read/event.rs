@@ -3,6 +3,7 @@
 use crate::clock::TimeJump;
 use crate::error::BackupError;
 use crate::source::{Source, UnsoundOrigin};
+use crate::store::MixedLine;
 use kraftlog_core::Offset;
 use kraftlog_tools::offline::Progress;
 
@@ -41,6 +42,14 @@ pub enum ReadEvent<'a> {
     UnsureTime(TimeJump),
     /// A backup that is read was made of a directory that was not sound.
     UnsoundOrigin(&'a UnsoundOrigin),
+    /// A line has the backups of several clusters.
+    #[non_exhaustive]
+    MixedLine {
+        /// What it has.
+        line: &'a MixedLine,
+        /// The cluster whose backups count. With `None`, the reading fails if it needs this line.
+        cluster: Option<&'a str>,
+    },
 }
 
 /// An archive in a store. A reader takes its name in the place of the store.

@@ -8,17 +8,29 @@ use crate::line::Line;
 use crate::name::BackupName;
 use crate::store::{Listing, Store};
 
-/// The lines with a finished backup, the latest first. There is at least one, and only one if the caller must choose.
+/// The lines with a finished backup, the latest first. There is at least one, and only one if the caller must choose. The first
+/// one is not mixed.
 pub(super) fn readable_lines(
     store: &Store,
     options: &ReadOptions,
     on: OnRead<'_>,
 ) -> Result<Vec<Line>, ReadError> {
     let Listing { lines, unlisted, .. } = store.listing()?;
-    let (finished, others): (Vec<_>, Vec<_>) = lines.into_iter().partition(|line| !line.backups.is_empty());
-    // Also a reader that takes the latest line stops here: a foreign backup can make this line look older or newer than it is.
-    if let Some(mixed) = finished.iter().find_map(|line| store.mixed_line(line)) {
-        return Err(ReadError::MixedLine(mixed));
+    let (mut finished, others): (Vec<_>, Vec<_>) =
+        lines.into_iter().partition(|line| !line.backups.is_empty());
+
+    let latest_s = finished.first().and_then(|line| line.backups.last()).map(|newest| newest.time_s);
+    for line in &mut finished {
+        let Some(mixed) = store.mixed_line(line) else { continue };
+        line.leave_out_strays();
+
+        // A foreign backup can make the latest line look older than it is.
+        let may_be_latest = line.backups.iter().any(|backup| Some(backup.time_s) >= latest_s);
+        if line.is_mixed() && (may_be_latest || !options.takes_latest_line) {
+            return Err(ReadError::MixedLine(mixed));
+        }
+        let newest = line.backups.last().filter(|_| !line.is_mixed());
+        on(ReadEvent::MixedLine { line: &mixed, cluster: newest.map(|name| name.cluster.as_str()) });
     }
 
     for (_, error) in unlisted {

@@ -16,7 +16,7 @@
 //! | newer format | fails | fails | not sound |
 //! | its directory was not sound | takes an intact one with the same end, or warns | warns | not sound |
 //!
-//! A line with the backups of several clusters is refused before any backup is read; see `store/mixed_line.rs`.
+//! For a line with the backups of several clusters, see `store/mixed_line.rs`.
 //!
 //! Any other error, such as a file that this user may not read, ends the call. Only the verdict goes on, if the error is in a line that
 //! has ended, or if a backup is in cold storage.

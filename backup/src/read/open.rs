@@ -133,6 +133,9 @@ impl Reader {
         }
 
         for line in &lines {
+            if let Some(mixed) = store.mixed_line(line) {
+                return Err(ReadError::MixedLine(mixed));
+            }
             let Some(source) = self.pick_in(store, line, point, on)? else { continue };
 
             on(ReadEvent::Picked(&source.path().to_string_lossy()));

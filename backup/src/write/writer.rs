@@ -45,7 +45,7 @@ pub struct Written {
     pub passed_over: Vec<Arc<BackupError>>,
     /// The number of files in the store. Above [`Store::OBJECTS_MAX`], it cannot be listed.
     pub objects: usize,
-    /// The lines of the store that have backups of several clusters. Readers refuse the store while there is one.
+    /// The lines of the store that have backups of several clusters. Readers warn of them, or refuse them.
     pub mixed_lines: Vec<MixedLine>,
 }
 

@@ -1,6 +1,6 @@
 //! Shows what a reader tells while it works.
 
-use super::lines::{time_jump, unsound_origin, without_manifest};
+use super::lines::{mixed_line, time_jump, unsound_origin, without_manifest};
 use crate::base::exit::chain;
 use crate::base::output::say;
 use crate::base::progress::with_bar_at_hand;
@@ -35,6 +35,11 @@ fn message(event: ReadEvent<'_>) -> Option<String> {
             time_jump(&jump)
         ),
         ReadEvent::UnsoundOrigin(origin) => format!("warning: {}", unsound_origin(origin).join("\n")),
+        ReadEvent::MixedLine { line, cluster, .. } => {
+            let read = cluster
+                .map(|id| format!("\n  only the backups of cluster {id} count; check that this is yours"));
+            format!("warning: {}{}", mixed_line(line), read.unwrap_or_default())
+        }
         _ => return None,
     })
 }

@@ -78,6 +78,38 @@ fn no_reader_chooses_between_two_clusters_in_a_line() {
     run(&place, &format!("shell {own} ls /image/topics/byName"), 0, "audit");
 }
 
+/// A stray backup with a low offset changed no result, but each command refused the store.
+#[test]
+fn a_stray_backup_before_the_own_ones_is_left_out_with_a_warning() {
+    let place = place();
+    back_up(&place, "early --to store");
+    let own = back_up(&place, "late --to store");
+    let history = run(&place, "history store", 0, "").out;
+
+    let _leader = quorum(&place, "leader");
+    back_up(&place, "leader --to other-store");
+    place.shell("cp other-store/line-*/* store/line-*/").expect(0, "");
+
+    place.write("lost", DYNAMIC);
+    for command in ["restore -c lost --from store", "diff store late", "backup store --to third-store"] {
+        run(&place, command, 0, MIXED).expect(0, &own).expect(0, "check that this is yours");
+    }
+    assert_eq!(run(&place, "history store", 0, MIXED).out, history);
+    run(&place, "verify store", 1, MIXED);
+}
+
+#[test]
+fn a_mixed_line_that_has_ended_is_refused_only_if_it_is_needed() {
+    let scene = Scene::new();
+    std::thread::sleep(std::time::Duration::from_millis(1100));
+    let leader = quorum(&scene.place, "formatted-again");
+    leader.create_topic("new").unwrap();
+    let newest = back_up(&scene.place, "formatted-again --to store");
+
+    run(&scene.place, "shell store ls", 0, MIXED).expect(0, &newest);
+    run(&scene.place, "shell store --at 1000 ls", 5, MIXED);
+}
+
 #[test]
 fn a_writer_continues_its_own_backups_and_removes_none_until_the_advice_is_followed() {
     let scene = Scene::new();
