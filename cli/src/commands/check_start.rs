@@ -21,7 +21,7 @@ use std::path::{Path, PathBuf};
 const RESULTS: &str = "\
 Exit codes:
   0  The node would start. Read the warnings
-  1  It would not start, also because it is running, or not safely
+  1  It would not start, also because it is running, or not safely. With --strict, it has a warning
   2  kraftlog refuses the configuration
   3  The configuration cannot be read
 
@@ -50,6 +50,9 @@ pub(crate) struct CheckStartArgs {
     /// controller.quorum.voters names it.
     #[arg(long = "for", value_name = "SERVER")]
     server: Option<ServerArg>,
+    /// Exit with 1 for a warning, too. A node can have warnings after a harmless crash.
+    #[arg(long)]
+    strict: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -111,7 +114,8 @@ pub(crate) fn run(args: &CheckStartArgs, out: &mut Output) -> Result<Exit, Failu
     let check = check.map_err(|error| Failure::of(Exit::FINDINGS, "IoError", &error))?;
     let report = Report { check, server: args.server };
 
-    let exit = if report.problems().next().is_none() { Exit::SOUND } else { Exit::FINDINGS };
+    let fails = report.problems().next().is_some() || (args.strict && report.warnings().next().is_some());
+    let exit = if fails { Exit::FINDINGS } else { Exit::SOUND };
     let printed = report.print(config.node_id(), out);
     exit.after(printed.and_then(|()| out.object(&report.view(config.node_id()))))
 }

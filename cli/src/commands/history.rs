@@ -176,7 +176,7 @@ impl Teller<'_> {
         printed?;
 
         match read {
-            Err(error) if end.is_some() => self.warn(dir, &chain(&error)),
+            Err(error) if end.is_some() => self.warn(dir, &printable(&chain(&error))),
             Err(error @ (StateError::Missing { .. } | StateError::Replay { .. }))
                 if reader.position().is_some() =>
             {
@@ -211,7 +211,7 @@ impl Teller<'_> {
                     _ => Ok(()),
                 }
             }
-            Passage::Skipped(error) => self.warn(dir, &chain(error)),
+            Passage::Skipped(error) => self.warn(dir, &printable(&chain(error))),
             _ => Ok(()),
         }
     }
@@ -347,7 +347,7 @@ impl Teller<'_> {
 
     fn warn(&mut self, dir: &Path, text: &str) -> Result<(), Failure> {
         self.flush()?;
-        say(format_args!("warning: {}: {}", dir.display(), printable(text)));
+        say(format_args!("warning: {}: {text}", dir.display()));
         Ok(())
     }
 

@@ -47,6 +47,8 @@ struct FindingView {
     offset: Option<i64>,
     expected: String,
     found: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cause: Option<&'static str>,
     next_step: String,
 }
 
@@ -85,6 +87,7 @@ impl FindingView {
             offset: finding.offset.map(|offset| offset.0),
             expected: finding.expected.clone(),
             found: finding.found.clone(),
+            cause: finding.cause,
             next_step: finding.remedy.to_string(),
         }
     }
@@ -122,11 +125,13 @@ pub(crate) fn print_findings(
         line(out, format_args!("{} ({}): {}", finding.kind.name(), finding.verdict, place(finding)))?;
         line(out, format_args!("  expected:  {}", finding.expected))?;
         line(out, format_args!("  found:     {}", finding.found))?;
-        if has_next_step(finding) {
-            out.line(format_args!("  next step: {}", finding.remedy))
-        } else {
-            Ok(())
+        if let Some(cause) = finding.cause {
+            out.line(format_args!("  likely:    {cause}"))?;
         }
+        if has_next_step(finding) {
+            out.line(format!("  next step: {}", finding.remedy).replace('\n', "\n             "))?;
+        }
+        Ok(())
     })
 }
 
@@ -137,19 +142,15 @@ pub(crate) fn print_notes(out: &mut Output, notes: &[Finding]) -> Result<(), Fai
     print_some(out, notes, |out, note| {
         let what = match note.remedy {
             Remedy::Nothing => note.found.clone(),
-            advice => format!("expected {}, found {}; {advice}", note.expected, note.found),
+            _ => format!("expected {}, found {}", note.expected, note.found),
         };
-        line(out, format_args!("Note ({}): {}: {what}", note.kind.name(), place(note)))
+        out.line(printable(&format!("Note ({}): {}: {what}", note.kind.name(), place(note))) + &note.advice())
     })
 }
 
-/// A finding in one line, for the commands that are not about findings.
+/// A finding with its advice, for the commands that are not about findings.
 pub(crate) fn sentence(finding: &Finding) -> String {
-    if finding.remedy == Remedy::Nothing {
-        fact(finding)
-    } else {
-        format!("{}; {}", fact(finding), finding.remedy)
-    }
+    fact(finding) + &finding.advice()
 }
 
 /// The first texts of a list of findings, and how many are left out.

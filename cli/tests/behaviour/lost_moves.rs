@@ -16,6 +16,8 @@ const HISTORY: [(&str, bool); 5] = [
 const LAST: usize = HISTORY.len() - 1;
 
 const LATER_EPOCH: &str = r"printf '0\n2\n0 0\n9 3\n' >d/orders-0/leader-epoch-checkpoint";
+/// A checkpoint shows that `t-0` had records.
+const LISTED: &str = r"printf '0\n2\norders 0 3\nt 0 5\n' >d/replication-offset-checkpoint";
 const TWO_VOTERS: &str = "with controller.quorum.voters=1@$C,2@$X; rm $M/quorum-state";
 
 /// `backupN` is the directory of node 1 after step N, and `brokerN` has the same log for node 2.
@@ -71,6 +73,11 @@ fn combinations() -> impl Iterator<Item = (usize, Option<usize>, usize)> {
     })
 }
 
+/// No file proves a lost move. But without its own log, a node asks before it takes a copy that knows another broker.
+fn asks(partitions: usize, log: Option<usize>, copy: usize) -> bool {
+    !matches(copy, partitions) && log.is_none() && copy > 0
+}
+
 fn is_refused(place: &Place, command: &str) -> bool {
     let ran = run(place, command);
     assert!(ran.code == 0 || (ran.code == 5 && ran.err.contains("orders-0")), "{command}: {}", ran.err);
@@ -78,27 +85,27 @@ fn is_refused(place: &Place, command: &str) -> bool {
 }
 
 #[test]
-fn an_only_voter_is_restored_exactly_from_the_copies_that_match_its_partitions() {
+fn a_restore_names_the_partition_exactly_if_the_copy_does_not_match() {
     for (disks, source) in [(":", "backup"), ("second_dir", "broker")] {
         let place = cluster(disks);
 
         for (partitions, log, copy) in combinations() {
             set_node(&place, partitions, log);
-            let is_refused = is_refused(&place, &format!("restore --from {source}{copy}"));
-            assert_eq!(is_refused, !matches(copy, partitions), "{source}{copy}, {partitions}, {log:?}");
+            let code = if asks(partitions, log, copy) { 5 } else { 0 };
+            let ran = run(&place, &format!("restore --from {source}{copy}")).expect(code, "");
+            let is_named = (ran.out + &ran.err).contains("orders-0");
+            assert_eq!(is_named, !matches(copy, partitions), "{source}{copy}, {partitions}, {log:?}");
         }
     }
 }
 
-/// Such a node can be down while a replica is moved away from it. Its own log then matches its partitions.
 #[test]
-fn one_of_two_voters_is_restored_or_joins_only_if_the_copy_or_its_own_log_matches() {
+fn one_of_two_voters_has_the_same_rule_for_a_restore_and_a_join() {
     let place = static_cluster();
 
     for (partitions, log, copy) in combinations() {
         set_node(&place, partitions, log);
-        let may_have_moved_away = HISTORY[partitions].1 && log.is_some_and(|log| matches(log, partitions));
-        let may_lose = !matches(copy, partitions) && !may_have_moved_away;
+        let may_lose = asks(partitions, log, copy);
 
         let join = format!("restore --join --from restored{copy}");
         for command in [&format!("restore --from broker{copy}"), &join] {
@@ -118,7 +125,7 @@ fn the_advice_of_a_refused_restore_takes_a_newer_log_or_names_the_loss() {
     for partitions in [LAST - 1, LAST] {
         let refused = format!("restore --from backup{}", partitions - 1);
         set_node(&place, partitions, None);
-        let advice = run(&place, &refused).expect(5, "add its metadata directory with --from").err;
+        let advice = run(&place, &refused).expect(5, " --from").err;
         place.shell(advice.lines().last().unwrap()).expect(0, "orders-0").expect(0, "0. Survey");
 
         let restore = format!("{refused} --from broker{partitions} --yes");
@@ -129,14 +136,14 @@ fn the_advice_of_a_refused_restore_takes_a_newer_log_or_names_the_loss() {
 }
 
 #[test]
-fn an_only_voter_starts_exactly_on_the_logs_that_match_whatever_its_other_disk_does() {
+fn an_only_voter_is_warned_of_each_log_that_does_not_match_whatever_its_other_disk_does() {
     for other_disk in [":", "second_dir", "second_dir; echo version=x >e/meta.properties"] {
         let place = cluster(other_disk);
 
         for (partitions, log, copy) in combinations().filter(|(_, log, copy)| *log == Some(*copy)) {
             set_node(&place, partitions, log);
-            let (code, text) = if matches(copy, partitions) { (0, "would start") } else { (1, "orders-0") };
-            run(&place, "check-start").expect(code, text);
+            let text = run(&place, "check-start").expect(0, "would start").out;
+            assert_eq!(text.contains("orders-0"), !matches(copy, partitions), "{text}");
         }
     }
 }
@@ -155,32 +162,36 @@ fn a_lost_disk_is_no_sign_of_a_move() {
 #[test]
 fn a_formatted_metadata_disk_does_not_explain_a_missing_partition() {
     let new_disk = "cp -r d backup; rm -r $M d/orders-0; with metadata.log.dir=e; format --ignore-formatted";
-    assert!(is_refused(&prepared(&format!("{TWO_VOTERS}; {new_disk}")), "restore --from backup"));
+    assert!(is_refused(
+        &prepared(&format!("append $REGISTER_BROKER; {TWO_VOTERS}; {new_disk}")),
+        "restore --from backup"
+    ));
 }
 
 #[test]
-fn a_backup_that_was_copied_to_a_new_machine_neither_starts_nor_is_restored() {
+fn a_backup_that_was_copied_to_a_new_machine_gets_warnings() {
     let place = prepared("second_dir; with log.dirs=e metadata.log.dir=d; rm -r d/orders-0");
 
-    run(&place, "check-start").expect(1, "orders-0");
-    assert!(is_refused(&place, "restore"));
+    run(&place, "check-start").expect(0, "orders-0");
+    run(&place, "restore").expect(0, "orders-0");
 }
 
 #[test]
-fn if_no_record_names_the_disk_a_missing_replica_counts_unless_a_disk_is_new_or_offline() {
-    let used = "second_dir; cp d/recovery-point* e";
-    let offline = format!("{used}; echo version=x >e/meta.properties");
+fn a_checkpoint_proves_no_replica_if_its_entry_can_be_of_a_deleted_topic() {
+    let earlier = "append ${TOPIC//1111/2222} ${REMOVE//1111/2222}";
+    let renamed = "mkdir d/t-0.$(printf %032d 1)-delete";
+    let empty = "edit d/replication-offset-checkpoint 's/t 0 5/t 0 0/'";
 
-    for (disks, code) in [(":", 1), ("second_dir", 0), (used, 1), (&offline, 0)] {
-        let place = prepared(&format!("append $TOPIC {}; {disks}", replicated(2)));
-        run(&place, "check-start").expect(code, if code == 1 { "such as t-0" } else { "would start" });
+    for (commands, code) in [(":", 1), (earlier, 0), (renamed, 0), (empty, 0)] {
+        let place = prepared(&format!("{LISTED}; {commands}; append $TOPIC {}", replicated(1)));
+        run(&place, "check-start").expect(code, "such as t-0");
     }
 }
 
 /// Kafka 4.4.0 lets the empty replica lead, and the other one then truncates its log to offset 0.
 #[test]
 fn no_advice_starts_a_node_whose_empty_replica_can_lead() {
-    let missing = format!("append $TOPIC {}", replicated(1));
+    let missing = format!("{LISTED}; append $TOPIC {}", replicated(1));
     let restore = r#"dynamic; "$KRAFTLOG_BIN" restore -c c --older-copy d --yes"#;
 
     for commands in [":", restore] {
@@ -191,10 +202,8 @@ fn no_advice_starts_a_node_whose_empty_replica_can_lead() {
 
     let both_in_sync = "append 01050000000000${id}010009030000000100000002";
     for (change, code) in [(":", 1), (both_in_sync, 0)] {
-        let place = prepared(&format!("{missing}; {change}; {TWO_VOTERS}; rm -r d/orders-0"));
-        run(&place, "check-start")
-            .expect(code, "only while other brokers lead")
-            .expect(code, "whose only replica");
+        let place = prepared(&format!("{missing}; {change}; {TWO_VOTERS}"));
+        run(&place, "check-start").expect(code, "only while other brokers lead");
     }
 }
 
@@ -210,7 +219,7 @@ fn a_new_disk_is_refused_if_no_other_replica_can_lead() {
 
 #[test]
 fn a_plan_and_its_repetition_lead_to_the_check_that_forbids_the_start() {
-    let place = prepared(&format!("dynamic; append $TOPIC {}", replicated(1)));
+    let place = prepared(&format!("dynamic; {LISTED}; append $TOPIC {}", replicated(1)));
 
     for command in ["restore --older-copy d", "restore --older-copy d --yes", "restore"] {
         let words = Vec::from_iter(run(&place, command).expect(0, "").out.split_whitespace()).join(" ");
@@ -223,30 +232,23 @@ fn a_plan_and_its_repetition_lead_to_the_check_that_forbids_the_start() {
 }
 
 #[test]
-fn the_advised_surveys_end_the_refusal_before_and_after_a_restore_without_them() {
-    for is_restored in [false, true] {
-        let place = prepared("three_runs; dynamic; rm -r d/last-0");
-        run(&place, "restore").expect(5, "survey each with");
-        if is_restored {
-            run(&place, "restore --older-copy d --yes").expect(0, "");
-            run(&place, "check-start").expect(1, "only if you accept their loss");
-        }
+fn the_advised_surveys_end_the_warning_after_a_restore_without_them() {
+    let place = prepared("three_runs; dynamic; append $REGISTER_BROKER; rm -r d/last-0 d/*-checkpoint");
+    run(&place, "restore --older-copy d --yes").expect(0, "");
+    run(&place, "check-start").expect(0, "survey each");
 
-        place.write("survey.json", run(&place, "info --partitions --output json").out);
-        run(&place, "restore --from survey.json --yes").expect(0, "");
-        run(&place, "check-start").expect(0, "would start");
-        run(&place, "restore").expect(0, "Nothing to restore");
+    place.write("survey.json", run(&place, "info --partitions --output json").out);
+    run(&place, "restore --from survey.json --lost-broker 2 --yes").expect(0, "");
+    run(&place, "check-start --strict").expect(0, "would start");
+    run(&place, "restore").expect(0, "Nothing to restore");
 
-        place.shell("rm -r d/orders-0").expect(0, "");
-        run(&place, "check-start").expect(1, "1 partition(s) that the restored log assigns");
-    }
+    place.shell("rm -r d/orders-0").expect(0, "");
+    run(&place, "check-start").expect(0, "such as orders-0");
 }
 
 #[test]
 fn a_replica_that_was_assigned_while_the_node_was_down_stops_nothing() {
     let assigned = format!("cp -r d older; append $TOPIC {}; mv d newer; mv older d", replicated(2));
-    run(&prepared(&format!("rm $M/quorum-state; {assigned}")), "restore --from newer").expect(5, "t-0");
-
     let place = prepared(&format!("{TWO_VOTERS}; {assigned}"));
     let plan = run(&place, "restore --from newer").expect(0, "a directory for t-0").out;
     for step in [" --plan ", "sed -i"] {
@@ -257,18 +259,10 @@ fn a_replica_that_was_assigned_while_the_node_was_down_stops_nothing() {
 }
 
 #[test]
-fn a_later_leader_epoch_shows_an_older_log_unless_the_broker_is_alone() {
-    let alone = prepared(LATER_EPOCH);
-    run(&alone, "check-start").expect(0, "would start");
-    assert!(!is_refused(&alone, "restore"));
-
-    let place = prepared(&format!("append $REGISTER_BROKER; {LATER_EPOCH}"));
-    run(&place, "check-start").expect(1, "the last leader epoch of orders-0");
-    assert!(is_refused(&place, "restore"));
-
-    let plan = run(&place, "restore --older-copy d --yes").expect(0, "").out;
-    place.shell(&printed_command(&plan, "sed -i")).expect(0, "");
-    run(&place, "check-start").expect(0, "the last leader epoch of orders-0");
+fn a_later_leader_epoch_of_an_only_replica_is_a_warning() {
+    let place = prepared(LATER_EPOCH);
+    run(&place, "check-start").expect(0, "keep their records");
+    assert!(!is_refused(&place, "restore"));
 }
 
 #[test]
@@ -322,9 +316,11 @@ fn a_restored_log_that_was_copied_by_hand_is_compared() {
         set_node(&place, partitions, None);
         place.shell(&format!("cp -r restored{copy}/__cluster_metadata-0 d")).expect(0, "");
 
-        run(&place, "check-start").expect(1, "orders-0");
-        assert!(is_refused(&place, &format!("restore --join --from restored{copy}")));
-        assert!(is_refused(&place, "restore --quorum static"));
+        for command in
+            ["check-start", &format!("restore --join --from restored{copy}"), "restore --quorum static"]
+        {
+            run(&place, command).expect(0, "orders-0");
+        }
     }
 }
 
@@ -332,11 +328,12 @@ fn a_restored_log_that_was_copied_by_hand_is_compared() {
 fn no_missing_id_and_no_unknown_record_hides_a_partition_from_a_restore() {
     for (before, after) in [
         ("append 017f0000", "rm -r d/orders-0"),
-        ("move_orders_to 2", "rm d/orders-0/partition.metadata"),
         ("second_dir", "rm -r d/orders-0; edit d/meta.properties /directory.id/d"),
         ("second_dir", "cp d/recovery-point* e; with log.dirs=e"),
     ] {
-        let place = prepared(&format!("{before}; cp -r d backup; rm -r backup/orders-0 $M; {after}"));
+        let place = prepared(&format!(
+            "append $REGISTER_BROKER; {before}; cp -r d backup; rm -r backup/orders-0 $M; {after}"
+        ));
         assert!(is_refused(&place, "restore --from backup"), "{before}; {after}");
     }
 }
@@ -346,7 +343,7 @@ fn the_directory_of_a_deleted_topic_does_not_hide_a_missing_partition_with_its_n
     let deleted = "append $TOPIC $REMOVE";
     let its_id = "edit d/orders-0/partition.metadata 's/topic_id.*/topic_id: EREREREREREREREREREREQ/'";
     run(&prepared(&format!("{deleted}; {its_id}")), "check-start")
-        .expect(1, "no log directory has 1 partition");
+        .expect(0, "no log directory has 1 partition");
 }
 
 #[test]

@@ -43,6 +43,7 @@ mod members;
 mod migrated;
 mod new_voter_advice;
 #[cfg(feature = "backup")]
+mod node_states;
 mod not_understood;
 #[cfg(feature = "observe")]
 mod observe;

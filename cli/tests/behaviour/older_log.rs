@@ -118,6 +118,7 @@ fn add_partition(quorum: &Quorum, name: &str) {
 }
 
 fn add_partition_in(quorum: &Quorum, log_dir: &str, name: &str) {
+    quorum.place.write(&format!("{log_dir}/{name}/00000000000000000000.log"), "records");
     quorum.place.write(
         &format!("{log_dir}/{name}/partition.metadata"),
         format!("version: 0\ntopic_id: {}", topic_id(name)),
@@ -180,12 +181,12 @@ fn each_log_that_ends_before_the_assignment_of_a_partition_is_refused_and_no_oth
             add_partition(&quorum, name);
 
             let is_lost = count < needed;
-            let is_refused = is_lost || (name, count) == ("a-0", MOVED_AWAY);
+            let is_named = is_lost || (name, count) == ("a-0", MOVED_AWAY);
             let ran = quorum.place.run(&["verify", "-c", "c1"]);
             let found = (ran.code, ran.out.contains("LostRecords"), ran.out.contains(&format!("d1/{name}")));
-            assert_eq!(found, (i32::from(is_lost), is_refused, is_refused), "{name}, {count}: {}", ran.out);
-            quorum.place.run(&["check-start", "-c", "c1"]).expect(i32::from(is_refused), "");
-            assert_eq!(refused_partition(&quorum).as_deref(), is_refused.then_some(name), "{name}, {count}");
+            assert_eq!(found, (i32::from(is_lost), is_named, is_named), "{name}, {count}: {}", ran.out);
+            quorum.place.run(&["check-start", "-c", "c1"]).expect(i32::from(is_lost), "");
+            assert_eq!(refused_partition(&quorum).as_deref(), is_lost.then_some(name), "{name}, {count}");
         }
     }
 }
@@ -252,7 +253,7 @@ fn the_note_after_a_restore_names_each_directory_that_the_operator_must_move() {
     quorum.follow_restore(&place.run(&["restore", "-c", "c1", "--older-copy", "copy2"]).expect(0, "").out);
 
     let text = place.run(&["check-start", "-c", "c1"]).expect(1, "move their directories out").out;
-    let named = BTreeSet::from_iter(text.split([' ', ',', ';']).filter(|word| word.contains("/data/")));
+    let named = BTreeSet::from_iter(text.split([' ', ',', ';', '\n']).filter(|word| word.contains("/data/")));
     place.shell(&format!("mkdir outside && mv {} outside", Vec::from_iter(named).join(" "))).expect(0, "");
 
     place.run(&["check-start", "-c", "c1"]).expect(0, "would start");
@@ -301,7 +302,8 @@ fn a_missing_topic_does_not_hide_the_other_partitions_from_verify_or_from_a_plan
         add_partition(&quorum, name);
     }
 
-    let found = "a log without 1 such topic(s) for b-0, b-1, which also does not assign to this node: a-3, a-2 (on other brokers)";
+    let found =
+        "a log without 1 such topic(s) for b-0, b-1, which also does not assign to this node: a-3, a-2";
     quorum.place.run(&["verify", "-c", "c1"]).expect(1, found);
 
     quorum.place.shell("rm -r d1/__cluster_metadata-0").expect(0, "");
@@ -311,7 +313,7 @@ fn a_missing_topic_does_not_hide_the_other_partitions_from_verify_or_from_a_plan
 
 /// The files of a replica that was moved away look like those of one whose move to this node is lost.
 #[test]
-fn a_replica_that_may_have_moved_away_is_a_note_and_the_node_starts_only_without_it() {
+fn a_replica_that_may_have_moved_away_is_a_note_and_the_node_starts() {
     let quorum = node_with_copies();
 
     for has_only_snapshot in [false, true] {
@@ -323,23 +325,16 @@ fn a_replica_that_may_have_moved_away_is_a_note_and_the_node_starts_only_without
 
         let (code, report) = unchanged_json(&quorum.place, &["verify", "-c", "c1"]);
         assert!(code == 0 && names(&report, "notes").contains(&"LostRecords"), "{report:#}");
-        quorum.place.run(&["repair", "-c", "c1"]).expect(0, "these partitions were moved to other brokers");
+        quorum.place.run(&["repair", "-c", "c1"]).expect(0, "during a move to other brokers");
         for server in ["kafka", "kraftlog"] {
-            let ran = quorum.place.run(&["check-start", "-c", "c1", "--for", server]);
-            ran.expect(1, "move their directories out of the log directories");
+            quorum.place.run(&["check-start", "-c", "c1", "--for", server]).expect(0, "d1/a-0");
         }
-        assert_eq!(refused_partition(&quorum).as_deref(), Some("a-0"));
-
-        quorum.place.run(&["verify", "-c", "c1", "copy14"]).expect(0, "");
-        quorum.place.shell(&format!("mv d1/a-0 outside-{has_only_snapshot}")).expect(0, "");
-        quorum.place.run(&["check-start", "-c", "c1"]).expect(0, "would start");
         assert_eq!(refused_partition(&quorum), None);
     }
 }
 
-/// `restore` said "Nothing to restore", and told the operator to start the node.
 #[test]
-fn no_restore_is_needless_if_a_move_may_be_lost_and_the_advice_finds_the_newer_log() {
+fn the_advice_for_a_move_that_may_be_lost_finds_the_newer_log() {
     let quorum = node_with_copies();
     let place = &quorum.place;
     go_back_to(&quorum, MOVED_AWAY);
@@ -351,12 +346,10 @@ fn no_restore_is_needless_if_a_move_may_be_lost_and_the_advice_finds_the_newer_l
     move_back(&quorum);
     place.shell("mv d1 newer && mv older d1").expect(0, "");
     add_partition(&quorum, "a-0");
-    place.run(&["restore", "-c", "c1"]).expect(5, "a-0 (on other brokers)");
 
-    let plan = place.run(&["restore", "-c", "c1", "--older-copy", "d1"]).expect(0, "0. Survey").out;
-    assert_eq!(plan.matches("LostRecords").count(), 1, "{plan}");
-
-    place.run(&["check-start", "-c", "c1"]).expect(1, "kraftlog verify -c CONFIG DIR");
+    for command in ["restore", "check-start"] {
+        place.run(&[command, "-c", "c1"]).expect(0, "kraftlog verify -c CONFIG DIR");
+    }
     place.run(&["verify", "-c", "c1", "newer"]).expect(1, "kraftlog restore -c CONFIG --from DIR");
     place.run(&["verify", "d1", "newer"]).expect(0, "newer has the newest log");
     place.run(&["restore", "-c", "c1", "--from", "newer", "--yes"]).expect(0, "");
@@ -390,34 +383,17 @@ fn another_log_may_be_ahead_of_a_running_voter() {
 }
 
 #[test]
-fn one_of_several_replicas_may_have_moved_if_its_disk_is_still_there() {
+fn a_follower_may_have_the_last_batch_of_a_killed_voter_unless_it_is_committed() {
     let quorum = node_with_copies();
-    go_back_to(&quorum, 1);
-    let disk_id = Uuid::from_halves(9, 1);
-    let replicas = ArrayBuf::of([1, 2]).unwrap();
-    let directories = ArrayBuf::of([disk_id, Uuid::from_halves(9, 2)]).unwrap();
-    let (replicas, directories) = (replicas.array(), directories.array());
-    append(&quorum, encode(3, RegisterBrokerRecord { broker_id: 2, ..Default::default() }));
-    let partition = PartitionRecord {
-        topic_id: topic_id("a"),
-        partition_id: 0,
-        replicas,
-        isr: replicas,
-        directories,
-        ..Default::default()
-    };
-    append(&quorum, encode(1, partition));
-
     let place = &quorum.place;
+    write_snapshot(&quorum);
     place
-        .shell("sed -i 's/roles=/&broker,/; s|^listeners=|&PLAINTEXT://ctrl-1.example:9092,|' c1")
+        .shell("cp -r d1 later && sed -i 's/node.id=1/node.id=2/; /directory.id/d' later/meta.* copy3/meta.*")
         .expect(0, "");
-    place.run(&["check-start", "-c", "c1"]).expect(0, "would start");
+    go_back_to(&quorum, 2);
 
-    place
-        .shell(&format!("sed -i 's/^directory.id=.*/directory.id={disk_id}/' d1/meta.properties"))
-        .expect(0, "");
-    place.run(&["check-start", "-c", "c1"]).expect(1, "assigns to this node, such as a-0");
+    place.run(&["verify", "-c", "c1", "copy3"]).expect(0, "crashed during a write");
+    place.run(&["verify", "-c", "c1", "later"]).expect(1, "LostRecords");
 }
 
 #[test]
@@ -429,4 +405,19 @@ fn a_deletion_before_the_newest_snapshot_does_not_stop_a_restore() {
     add_partition(&quorum, "b-0");
 
     quorum.place.run(&["restore", "-c", "c1"]).expect(0, "");
+    quorum.place.run(&["check-start", "-c", "c1", "--strict"]).expect(0, "");
+}
+
+#[test]
+fn the_log_of_the_node_explains_a_topic_that_a_newer_snapshot_lacks() {
+    let quorum = node_with_copies();
+    append(&quorum, encode(0, RemoveTopicRecord { topic_id: topic_id("b"), ..Default::default() }));
+    replace_log_by_snapshot(&quorum);
+    quorum.place.shell("cp -r d1 newer").expect(0, "");
+
+    for (count, code) in [(15, 0), (2, 5)] {
+        go_back_to(&quorum, count);
+        add_partition(&quorum, "b-0");
+        quorum.place.run(&["restore", "-c", "c1", "--from", "newer"]).expect(code, "d1/b-0");
+    }
 }

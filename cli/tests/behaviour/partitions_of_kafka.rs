@@ -5,7 +5,7 @@ use super::repair::printed_command;
 use super::support::{Place, Ran};
 
 const NEW_PARTITION: &str = "second_dir; cp -r d/orders-0 e/orders-1";
-const LOST_MOVE_BACK: &str = "second_dir; mv d/orders-0 e; move_orders_to 2";
+const LOST_MOVE_BACK: &str = r"second_dir; mv d/orders-0 e; move_orders_to 2; printf '0\n1\n9 0\n' >e/orders-0/leader-epoch-checkpoint";
 const AS_BROKER: &str = "edit broker/meta.properties 's/node.id=1/node.id=2/; /directory.id/d'";
 
 pub(super) fn run(place: &Place, line: &str) -> Ran {
@@ -94,32 +94,20 @@ fn a_restore_with_a_survey_adds_the_partition_also_after_one_without() {
 
 /// Kafka 4.4.0 creates an empty partition here, and the other broker sets the one with the records aside.
 #[test]
-fn a_lost_move_to_another_broker_is_refused_and_the_advice_finds_the_newer_log() {
+fn a_lost_move_to_another_broker_is_a_warning_and_the_advice_finds_the_newer_log() {
     let place = prepared(&format!(
-        "append $REGISTER_BROKER; cp -r d older; move_orders_to 2; mv d broker; mv older d; rm -r d/orders-0; {AS_BROKER}"
+        "append $REGISTER_BROKER; cp -r d older; move_orders_to 2; mv d broker; mv older d; rm -r d/orders-0 d/*-checkpoint; {AS_BROKER}"
     ));
 
-    run(&place, "check-start").expect(1, "kraftlog verify -c CONFIG DIR");
+    run(&place, "check-start").expect(0, "kraftlog verify -c CONFIG DIR");
     run(&place, "verify broker").expect(1, "kraftlog restore -c CONFIG --from DIR");
     run(&place, "verify broker --live").expect(1, "LostRecords");
 
-    place.shell("cp -r d backup").expect(0, "");
-    for restore in ["restore --yes", "restore --from backup --yes"] {
-        run(&place, restore).expect(5, "add its metadata directory with --from");
-    }
+    run(&place, "restore").expect(0, "orders-0");
     run(&place, "restore --from broker --yes").expect(0, "");
 
     run(&place, "verify broker").expect(0, "");
     run(&place, "check-start").expect(0, "would start");
-}
-
-#[test]
-fn the_refusal_of_a_restore_has_the_steps_for_a_real_move() {
-    let place = prepared(LOST_MOVE_BACK);
-    run(&place, "restore").expect(5, "move their directories out of the log directories");
-
-    place.shell("mv e/orders-0 kept").expect(0, "");
-    run(&place, "restore --yes").expect(0, "");
 }
 
 /// The newer directory is the one that Kafka has created while `d` was missing.

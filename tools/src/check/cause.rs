@@ -11,10 +11,15 @@ use kraftlog_core::{Epoch, ErrorKind, Offset, OpenError};
 use kraftlog_io::{IoError, LockError};
 use std::path::PathBuf;
 
-const WITH_SURVEYS: &str = "stop all brokers, survey each with `kraftlog info -c CONFIG --partitions --output json`, and give these files to `kraftlog restore` with --from";
+const WITH_SURVEYS: &str = "stop all brokers, survey each, and give all these files to a restore:\n      \
+    kraftlog info -c CONFIG --partitions --output json > SURVEY\n      \
+    kraftlog restore -c CONFIG --from SURVEY";
+const MAY_HAVE_MOVED: &str = ".\n    \
+    If you have put an older log here, it may lack their move to another broker, and a start loses their records. First compare it with the log of that broker:\n      \
+    kraftlog verify -c CONFIG DIR";
 const FROM_A_COPY: &str = "get the metadata log from another node or a backup (`kraftlog repair` shows how); if the quorum is lost, use `kraftlog restore`";
 
-/// What a check has found. The message names the place and the next step.
+/// What a check has found. The message names the place and the next step, and can have several lines.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the variants")]
@@ -96,9 +101,15 @@ pub enum Cause {
     OffsetsDamaged { path: PathBuf, line: usize },
     #[error("{} is missing or damaged, so Kafka cannot use the partition; copy the file from another partition or replica of the topic", path.display())]
     TopicIdLost { path: PathBuf },
-    #[error("the metadata does not have the topics of {count} partition(s), such as {}; unless another voter has them, the start loses these topics: Kafka renames their directories to *-stray; {FROM_A_COPY}", first.display())]
+    #[error("the metadata does not have the topics of {count} partition(s), such as {}; if this log leads, Kafka renames their directories to *-stray\n  \
+        likely cause: the log is lost or an older copy, or these directories are left over from a deleted topic or another cluster\n  \
+        next step: if you know that they are left over, move them out of the log directories, and keep them.\n    \
+        Otherwise the node needs a newer log, from a running leader or from a copy. This shows how:\n      \
+        kraftlog repair -c CONFIG", first.display())]
     TopicsLost { first: PathBuf, count: usize },
-    #[error("no log directory has {count} partition(s) whose only replica is this node, such as {}; Kafka starts without their records; check log.dirs and the mounted disks", first.escape_debug())]
+    #[error("no log directory has {count} partition(s) whose only replica is this node, such as {}; Kafka starts without their records\n  \
+        likely cause: a disk was replaced or is not mounted, or their directories were removed\n  \
+        next step: if you need these records, check log.dirs and the mounted disks before the start", first.escape_debug())]
     PartitionsMissing { first: String, count: usize },
 
     #[error("{0}")]
@@ -109,26 +120,47 @@ pub enum Cause {
     #[error("{0}")]
     Judged(Box<crate::offline::Finding>),
     /// `voters` has each as `id@host:port`.
-    #[error("this controller is configured for {}, but the voters call each other at the addresses in the metadata log: {}; a leader stores the new address, so move one controller at a time; if most of them have moved, they elect no leader: give them their old addresses, or use `kraftlog restore`", configured.escape_debug(), voters.join(", ").escape_debug())]
+    #[error("this controller is configured for {}, but the voters call each other at the addresses in the metadata log: {}\n  \
+        next step: move one controller at a time, because a leader stores the new address.\n    \
+        If most of them have moved, they elect no leader: give them their old addresses, or use `kraftlog restore`", configured.escape_debug(), voters.join(", ").escape_debug())]
     OtherVoterAddress { configured: String, voters: Vec<String> },
     #[error("{} says that this voter may have forgotten votes or records; Kafka ignores that file, and can elect a leader that lacks committed records; start Kafka here only while the other voters have a leader", path.display())]
     NewVoter { path: PathBuf },
-    /// As `PartitionsMissing`, whose name it has, but on an only voter.
-    #[error("no log directory has {count} partition(s) that the metadata log assigns to this node, such as {}; Kafka starts without their records; check log.dirs and the mounted disks, and take a failed disk out of log.dirs. The log may also be an older copy that lacks their move to another broker, which would then rename them to *-stray. So if the cluster has other brokers, stop one that was running when this node stopped, and run `kraftlog verify -c CONFIG DIR` with the configuration of this node and the metadata directory of that broker. If it fails, follow its advice. If it does not say that this broker confirms the end of the log, {WITH_SURVEYS}. Start the node despite this problem only if you know why these partitions are missing. If there are other brokers, you also need that confirmation", first.escape_debug())]
+    /// This and the following causes have the name `PartitionsMissing`. Here, nothing shows that the replicas have existed.
+    #[error("no log directory has {count} partition(s) that the metadata log assigns to this node, such as {}; Kafka creates them empty\n  \
+        likely cause: the node stopped while it created them, which loses nothing\n  \
+        next step: none if they are new. If they had records, check log.dirs and the mounted disks before the start{}",
+        first.escape_debug(), if *has_other_brokers { MAY_HAVE_MOVED } else { "" })]
     #[non_exhaustive]
-    PartitionsMissingOrMoved { first: String, count: usize },
-    /// The same, after a restore.
-    #[error("no log directory has {count} partition(s) that the restored log assigns only to this node, such as {}; Kafka starts without their records; check log.dirs and the mounted disks. If another broker has these partitions, it would rename them to *-stray. To keep them, {WITH_SURVEYS}. Start the node despite this problem only if you accept their loss", first.escape_debug())]
+    PartitionsMissingOrMoved { first: String, count: usize, has_other_brokers: bool },
+    /// The same, after a restore in a cluster with other brokers.
+    #[error("no log directory has {count} partition(s) that the restored log assigns to this node, such as {}; Kafka creates them empty\n  \
+        likely cause: they are new, or the log lacks their deletion or their move to another broker. That broker would then lose their records\n  \
+        next step: none if they are new or deleted.\n    \
+        Otherwise {WITH_SURVEYS}", first.escape_debug())]
     #[non_exhaustive]
     PartitionsMissingAfterRestore { first: String, count: usize },
-    /// The same, if the partition `first` has other replicas.
-    #[error("no log directory has {count} partition(s) that the metadata log assigns to this node, such as {}; this node can become its leader without any record, and the other replicas then remove theirs. Do not start it. Check log.dirs and the mounted disks. If they are right, {WITH_SURVEYS}", first.escape_debug())]
+    /// Replicas that have existed are missing, and can become the leaders of others. `proof` names the file that shows it.
+    #[error("no log directory has {count} partition(s) that the metadata log assigns to this node, such as {} ({proof}); \
+        this node can become its leader without any record, and the other replicas then remove theirs. Do not start it\n  \
+        likely cause: a disk has failed or is not mounted, or the directory of a replica was removed\n  \
+        next step: bring that disk or directory back; check log.dirs and the mounts.\n    \
+        If it is lost, {WITH_SURVEYS}", first.escape_debug())]
     #[non_exhaustive]
-    EmptyReplicaMayLead { first: String, count: usize },
+    EmptyReplicaMayLead { first: String, count: usize, proof: String },
     /// As `EmptyReplicaMayLead`, on a node whose log need not be the newest one.
-    #[error("no log directory has some replicas that were in sync, such as {}; if this node becomes their leader, the other replicas remove their records; check log.dirs and the mounted disks, and start it only while other brokers lead all partitions that it lacks. If no other broker can lead one of them, first save its directories on the other brokers", first.escape_debug())]
+    #[error("no log directory has some replicas that were in sync, such as {} ({proof}); if this node becomes their leader, the other replicas remove their records\n  \
+        likely cause: a disk has failed or is not mounted, or the directory of a replica was removed\n  \
+        next step: bring that back, or start the node only while other brokers lead all partitions that it lacks.\n    \
+        If no other broker can lead one of them, first save its directories on the other brokers", first.escape_debug())]
     #[non_exhaustive]
-    ReplicaNeedsLeader { first: String },
+    ReplicaNeedsLeader { first: String, proof: String },
+    /// Replicas are missing, and other brokers will lead their partitions.
+    #[error("no log directory has {count} replica(s) of this node, such as {}; Kafka fetches them from the other brokers\n  \
+        likely cause: a disk was replaced, their directories were removed, or they were just assigned\n  \
+        next step: none if you expect this. Otherwise check log.dirs and the mounted disks", first.escape_debug())]
+    #[non_exhaustive]
+    FollowersMissing { first: String, count: usize },
 }
 
 fn way_out_of(fault: &RecordFault, is_redundant: bool) -> &'static str {
@@ -210,6 +242,7 @@ impl Cause {
             Cause::PartitionsMissing { .. }
             | Cause::PartitionsMissingOrMoved { .. }
             | Cause::PartitionsMissingAfterRestore { .. }
+            | Cause::FollowersMissing { .. }
             | Cause::EmptyReplicaMayLead { .. }
             | Cause::ReplicaNeedsLeader { .. } => "PartitionsMissing",
             Cause::LoopbackVoter(_) => "LoopbackVoter",

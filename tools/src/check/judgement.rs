@@ -5,7 +5,6 @@ use super::finding::{Effect, Finding, Server};
 use super::snapshots::effect_on_kafka;
 use crate::offline::chain::{Chain, Stop};
 use crate::offline::content::{Content, RecordFault};
-use crate::offline::judge::partitions::is_note_of_partitions;
 use crate::offline::load::Load;
 use crate::offline::replay::{Refused, replay};
 use crate::offline::{Directory, Kind, NodeReport};
@@ -103,12 +102,11 @@ pub(super) fn lost_end(report: &NodeReport, role: Role) -> Option<Finding> {
 ///
 /// A finding about what is not understood does not count: the operator answers it with another release, which needs sound files, too.
 pub(super) fn add_doubts(report: &NodeReport, findings: &mut Vec<Finding>) {
-    for doubt in report.doubts() {
-        let is_unsafe = doubt.forbids_start() || is_note_of_partitions(doubt);
-        let effect = if is_unsafe { Effect::Unsafe } else { Effect::Warning };
+    for doubt in report.doubts().chain(report.notes.iter().filter(|note| note.kind == Kind::LogMissing)) {
+        let effect = if doubt.forbids_start() { Effect::Unsafe } else { Effect::Warning };
         let said = findings.iter().filter(|finding| !finding.cause.is_not_understood());
         let is_said = |server| said.clone().any(|finding| finding.effect(server) >= effect);
-        let is_new = doubt.kind == Kind::SnapshotAhead || is_note_of_partitions(doubt);
+        let is_new = matches!(doubt.kind, Kind::SnapshotAhead | Kind::LogMissing);
         if is_new || !is_said(Server::Kafka) || !is_said(Server::Kraftlog) {
             findings.push(Finding::both(effect, Cause::Judged(Box::new(doubt.clone()))));
         }

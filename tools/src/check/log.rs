@@ -4,9 +4,8 @@ use super::cause::Cause;
 use super::finding::{Effect, Finding};
 use super::judgement::{Judged, lost_end, unreadable};
 use super::{access, bootstrap, partition_files, snapshots};
+use crate::offline::Directory;
 use crate::offline::content::Content;
-use crate::offline::fit_file::empty_partitions;
-use crate::offline::{Directory, NodeReport};
 use kraftlog_codecs::names;
 use kraftlog_codecs::quorum::QuorumState;
 use kraftlog_core::inspect::{OpenPlan, OpenRefusal, would_open};
@@ -15,7 +14,6 @@ use kraftlog_core::node::{NodeConfig, ProcessRole};
 use kraftlog_core::snapshot::SnapshotRefusal;
 use kraftlog_core::{LogConfig, NodeId, Offset, OpenError, VoterSet};
 use kraftlog_io::{Disk, IoError, OpenHow};
-use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 /// What the other checks need to know about the log.
@@ -25,29 +23,7 @@ pub(super) struct LogFacts {
     pub(super) vote: Option<QuorumState>,
     pub(super) new_voter_mark: Option<PathBuf>,
     pub(super) end: Offset,
-    pub(super) last_writer: LastWriter,
     pub(super) content: Content,
-}
-
-/// Who has written the last record of a log.
-#[derive(PartialEq, Eq)]
-pub(super) enum LastWriter {
-    Leader,
-    Restore,
-    /// A restore with surveys. It has the names of the partitions that were empty, or missing on all brokers.
-    Fit(HashSet<String>),
-}
-
-impl LastWriter {
-    async fn of(disk: &dyn Disk, log: &NodeReport) -> LastWriter {
-        if let Some(empty) = empty_partitions(disk, log).await {
-            LastWriter::Fit(empty)
-        } else if log.history.ends_with_restore() {
-            LastWriter::Restore
-        } else {
-            LastWriter::Leader
-        }
-    }
 }
 
 impl LogFacts {
@@ -94,7 +70,6 @@ async fn read(
             vote: None,
             new_voter_mark: None,
             end: Offset::ZERO,
-            last_writer: LastWriter::Leader,
             content: Content::default(),
         });
     }
@@ -135,7 +110,6 @@ async fn read(
         vote: plan.files.vote().cloned(),
         new_voter_mark: plan.files.new_voter_mark(),
         end: plan.end(),
-        last_writer: LastWriter::of(disk, &directory.report).await,
         voters: plan.voters,
     })
 }

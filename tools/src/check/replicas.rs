@@ -1,70 +1,100 @@
-//! The verdict on replicas that are missing, or newer than the metadata log. It is strict if no leader can bring a newer log.
+//! The findings for a log that does not match the partitions of its node.
 
 use super::cause::Cause;
 use super::finding::{Effect, Finding};
-use super::log::{LastWriter, LogFacts};
-use crate::offline::broker_disks::{BrokerDisks, MissingReplica};
-use crate::offline::{self, Remedy};
-use kraftlog_codecs::names::METADATA_PARTITION_DIR;
-use kraftlog_core::node::NodeConfig;
+use super::log::LogFacts;
+use crate::offline::NodeReport;
+use crate::offline::fit_file::empty_partitions;
+use crate::offline::judge::partitions::{partition_findings, unknown_partitions};
+use crate::offline::missing_replicas::{BrokerDisks, MissingReplica, has_other_brokers};
+use kraftlog_core::internal::{Eligibility, Lack, Standing, Trace};
+use kraftlog_core::node::{Ensemble, NodeConfig, OfflineDir, ProcessRole};
+use kraftlog_io::{Disk, IoError};
+use std::mem::discriminant;
 
-const FOR_NEWER_EPOCHS: Remedy = Remedy::Operator(
-    "the log is older than these partitions, so a start can lose records, or stop their replication. Run `kraftlog restore -c CONFIG --from DIR` with the metadata directory of another broker. If no newer log exists, stop all brokers, and restore with surveys",
-);
-
-pub(super) fn check(config: &NodeConfig, disks: &BrokerDisks, log: &LogFacts, findings: &mut Vec<Finding>) {
-    let image = log.content.image();
-    let is_restored = log.last_writer == LastWriter::Restore;
-    let has_led_alone = log.last_writer == LastWriter::Leader && log.is_only_voter(config.node_id());
-
-    let missing = disks.missing(image, has_led_alone);
-    let is_unsafe = |one: &&MissingReplica| match &log.last_writer {
-        LastWriter::Leader => one.may_lose_records && has_led_alone,
-        // The node may have been down while it got a new replica. That one cannot lead.
-        LastWriter::Restore => one.may_lose_records && one.can_lead,
-        LastWriter::Fit(empty) => one.can_lead && !empty.contains(&one.name),
+pub(super) async fn check(
+    disk: &dyn Disk,
+    config: &NodeConfig,
+    ensemble: &Ensemble,
+    offline: &[OfflineDir],
+    log: &LogFacts,
+    report: &NodeReport,
+) -> Result<Vec<Finding>, IoError> {
+    let empty_after_fit = empty_partitions(disk, report).await;
+    let standing = if empty_after_fit.is_some() || report.history.ends_with_restore() {
+        Standing::Restored
+    } else if log.is_only_voter(config.node_id()) {
+        Standing::Leads
+    } else {
+        Standing::Follows
     };
-    let refused = Vec::from_iter(missing.iter().filter(is_unsafe));
-    match refusal(&refused, has_led_alone) {
-        Some(refusal) => findings.push(refusal),
-        None => findings.extend(without_records(&missing).into_iter().chain(needs_leader(&missing, log))),
+
+    let mut findings = Vec::new();
+    if config.has_role(ProcessRole::Controller) {
+        findings = of_unknown(disk, report, standing).await?;
     }
 
-    let part_dir = config.metadata_dir().join(METADATA_PARTITION_DIR);
-    if (has_led_alone || is_restored)
-        && let Some(newer) = disks.newer_epochs(image, &part_dir)
-    {
-        // A restore takes such a log only if the operator accepts that.
-        let effect = if is_restored { Effect::Warning } else { Effect::Unsafe };
-        let newer = offline::Finding { remedy: FOR_NEWER_EPOCHS, ..newer };
-        findings.push(Finding::kafka(effect, Cause::Judged(Box::new(newer))));
+    if config.has_role(ProcessRole::Broker) {
+        let image = log.content.image();
+        let mut missing =
+            BrokerDisks::read(disk, config, ensemble, offline).await.missing(disk, report, image).await?;
+        missing.retain(|replica| empty_after_fit.as_ref().is_none_or(|empty| !empty.contains(&replica.name)));
+        findings.extend(of_missing(missing, standing, has_other_brokers(image, config)));
     }
+    Ok(findings)
 }
 
-fn refusal(missing: &[&MissingReplica], has_led_alone: bool) -> Option<Finding> {
-    let (first, count) = (missing.first()?.name.clone(), missing.len());
+async fn of_unknown(disk: &dyn Disk, log: &NodeReport, standing: Standing) -> Result<Vec<Finding>, IoError> {
+    let unknown = unknown_partitions(disk, log, &log.compared_dirs, log.node_id).await?;
+    let mut findings = Vec::new();
 
-    let cause = match missing.iter().find(|one| one.can_lead && !one.is_only_replica) {
-        Some(leader) => Cause::EmptyReplicaMayLead { first: leader.name.clone(), count },
-        None if has_led_alone => Cause::PartitionsMissingOrMoved { first, count },
-        None => Cause::PartitionsMissingAfterRestore { first, count },
+    // One of several voters may become the leader, too.
+    let lost =
+        Vec::from_iter(unknown.iter().filter(|one| one.lack <= Lack::Topic && one.refuses(Standing::Leads)));
+    if let Some(first) = lost.first() {
+        let cause = Cause::TopicsLost { first: first.path.clone(), count: lost.len() };
+        findings.push(Finding::both(effect(first.refuses(standing)), cause));
+    }
+
+    if standing == Standing::Restored || (standing == Standing::Leads && lost.is_empty()) {
+        for finding in partition_findings(&unknown, log, standing) {
+            findings.push(Finding::both(effect(finding.forbids_start()), Cause::Judged(Box::new(finding))));
+        }
+    }
+    Ok(findings)
+}
+
+/// One finding for each cause. A refusal stands alone, because the warnings allow a start.
+fn of_missing(mut missing: Vec<MissingReplica>, standing: Standing, has_other_brokers: bool) -> Vec<Finding> {
+    let refuses = missing.iter().any(|replica| replica.refuses(standing));
+    missing.retain(|replica| replica.refuses(standing) == refuses);
+
+    let cause = |replica: &MissingReplica, count| {
+        let first = replica.name.clone();
+        match (replica.eligibility, replica.trace.clone()) {
+            (_, Some((_, proof))) if refuses && standing != Standing::Follows => {
+                Cause::EmptyReplicaMayLead { first, count, proof }
+            }
+            (Eligibility::NotEligible, _) | (Eligibility::OneOfSeveral, Some((Trace::DiskReplaced, _))) => {
+                Cause::FollowersMissing { first, count }
+            }
+            (_, None) if standing == Standing::Restored && has_other_brokers => {
+                Cause::PartitionsMissingAfterRestore { first, count }
+            }
+            (_, None) => Cause::PartitionsMissingOrMoved { first, count, has_other_brokers },
+            (Eligibility::OnlyReplica, Some(_)) => Cause::PartitionsMissing { first, count },
+            (_, Some((_, proof))) => Cause::ReplicaNeedsLeader { first, proof },
+        }
     };
-    Some(Finding::kafka(Effect::Unsafe, cause))
+
+    let mut findings = Vec::new();
+    while let Some(kind) = missing.first().map(|first| discriminant(&cause(first, 0))) {
+        let alike = Vec::from_iter(missing.extract_if(.., |other| discriminant(&cause(other, 0)) == kind));
+        findings.push(Finding::kafka(effect(refuses), cause(&alike[0], alike.len())));
+    }
+    findings
 }
 
-fn without_records(missing: &[MissingReplica]) -> Option<Finding> {
-    let mut only_here = missing.iter().filter(|one| one.is_only_replica);
-    let first = only_here.next()?.name.clone();
-
-    Some(Finding::kafka(Effect::Warning, Cause::PartitionsMissing { first, count: 1 + only_here.count() }))
-}
-
-/// Usually another replica leads by now, but only the running cluster knows that.
-fn needs_leader(missing: &[MissingReplica], log: &LogFacts) -> Option<Finding> {
-    let may_lead = missing.iter().filter(|one| one.may_lose_records && one.can_lead && !one.is_only_replica);
-    let worst =
-        may_lead.min_by_key(|one| !one.must_lead).filter(|_| log.last_writer == LastWriter::Leader)?;
-
-    let effect = if worst.must_lead { Effect::Unsafe } else { Effect::Warning };
-    Some(Finding::kafka(effect, Cause::ReplicaNeedsLeader { first: worst.name.clone() }))
+fn effect(refuses: bool) -> Effect {
+    if refuses { Effect::Unsafe } else { Effect::Warning }
 }

@@ -1,7 +1,7 @@
 //! The order of the checks of one node.
 
 use super::finding::{Effect, Finding, NotChecked, Server};
-use super::{access, identity, judgement, log, quorum, settings, topics};
+use super::{access, identity, judgement, log, quorum, replicas, settings, topics};
 use crate::offline::{Directory, Progress, Target, VerifyOptions};
 use kraftlog_core::node::{NodeConfig, OfflineDir, ProcessRole, StartFindings, StartPlan};
 use kraftlog_io::{Disk, IoError, Rt};
@@ -105,8 +105,14 @@ impl StartCheck {
             self.not_checked.push(NotChecked::Logs);
         }
         if config.has_role(ProcessRole::Broker) {
-            topics::check(disk, config, self.found.ensemble(), &self.offline, log.as_ref(), findings).await;
+            topics::check(disk, config, &self.offline, findings).await;
             self.not_checked.push(NotChecked::TopicData);
+        }
+        if let (Some(log), Ok(Directory { report, .. })) = (&log, &directory) {
+            match replicas::check(disk, config, self.found.ensemble(), &self.offline, log, report).await {
+                Ok(mismatches) => findings.extend(mismatches),
+                Err(error) => findings.push(*judgement::unreadable(error)),
+            }
         }
         if let Ok(directory) = &directory {
             judgement::add_doubts(&directory.report, findings);

@@ -2,18 +2,19 @@
 
 use super::cause::Cause;
 use super::finding::{Effect, Finding};
-use super::log::LogFacts;
-use super::{access, partition_files, replicas};
-use crate::offline::broker_disks::{BrokerDisks, FILE_BYTES_MAX};
+use super::{access, partition_files};
 use crate::offline::judge::kafka_files::{DamagedOffsets, damaged_offsets, is_reserved_dir};
 use kraftlog_codecs::epochs;
 use kraftlog_codecs::names::{self, Name, PartitionDir, PartitionDirState};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::internal::{TopicId, small_file};
-use kraftlog_core::node::{Ensemble, NodeConfig, OfflineDir, ProcessRole};
+use kraftlog_core::node::{NodeConfig, OfflineDir};
 use kraftlog_io::{Disk, EntryKind, IoError};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+
+/// The limit for the small files of a partition.
+const FILE_BYTES_MAX: usize = 64 << 20;
 
 struct Walk<'a> {
     disk: &'a dyn Disk,
@@ -25,9 +26,7 @@ struct Walk<'a> {
 pub(super) async fn check(
     disk: &dyn Disk,
     config: &NodeConfig,
-    ensemble: &Ensemble,
     offline: &[OfflineDir],
-    log: Option<&LogFacts>,
     findings: &mut Vec<Finding>,
 ) {
     let mut walk = Walk { disk, findings, partitions: BTreeMap::new() };
@@ -37,12 +36,6 @@ pub(super) async fn check(
         if let Err(error) = walk.log_dir(dir).await {
             walk.findings.push(Finding::kafka(Effect::Unsafe, error));
         }
-    }
-    if let Some(log) = log {
-        let lost = walk.lost_topics(config, log);
-        let disks = BrokerDisks::read(disk, config, ensemble, offline).await;
-        findings.extend(lost);
-        replicas::check(config, &disks, log, findings);
     }
 }
 
@@ -105,17 +98,5 @@ impl Walk<'_> {
 
     async fn read(&self, path: &Path) -> Result<Option<Vec<u8>>, IoError> {
         small_file(self.disk, path, FILE_BYTES_MAX).await
-    }
-
-    /// A broker compares its partitions with the metadata of the leader, which is this log only if the node can lead.
-    ///
-    /// Unlike the judgement, this uses only the state from which the node starts. Beside a new log, a partition needs no topic id to count.
-    fn lost_topics(&self, config: &NodeConfig, log: &LogFacts) -> Option<Finding> {
-        let is_new = log.content.image().metadata_version().is_none();
-        let is_lost = |id: &Option<Uuid>| id.map_or(is_new, |id| !log.content.knows_topic(id));
-        let mut lost = self.partitions.values().filter(|(_, id)| is_lost(id));
-        let cause = Cause::TopicsLost { first: lost.next()?.0.clone(), count: 1 + lost.count() };
-        let effect = if log.is_only_voter(config.node_id()) { Effect::Unsafe } else { Effect::Warning };
-        config.has_role(ProcessRole::Controller).then(|| Finding::both(effect, cause))
     }
 }

@@ -6,12 +6,11 @@ use kraftlog_codecs::batch::BatchHeader;
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::features::replaces_metadata_version;
 use kraftlog_codecs::metadata::MetadataRecord;
-use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::Offset;
 use kraftlog_core::bootstrap::{HistoryError, ReplayedState};
 use kraftlog_core::internal::{check_replayed, replay_record};
 use kraftlog_image::{Conflict, Image, PackedBatch, ReplayError, Replayer, SnapshotLoader};
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeMap;
 
 /// Why records with a correct checksum cannot be loaded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -67,7 +66,6 @@ pub(crate) struct Content {
     state: ReplayedState,
     /// The highest level that each feature had. A node must support it to replay the records.
     pub(crate) features: BTreeMap<String, i16>,
-    removed_topics: HashSet<Uuid>,
     /// Where the first transaction after the snapshot begins.
     pub(crate) first_transaction: Option<Offset>,
     /// The first thing that was not understood. After it, the rules for records are not known.
@@ -98,11 +96,6 @@ impl Content {
 
     pub(crate) fn open_transaction(&self) -> Option<Offset> {
         self.state.open_transaction()
-    }
-
-    /// Also true for a removed topic, whose directories may still exist.
-    pub(crate) fn knows_topic(&self, id: Uuid) -> bool {
-        self.image().topics().by_id(id).is_some() || self.removed_topics.contains(&id)
     }
 
     pub(crate) fn add_snapshot_batch(
@@ -201,9 +194,6 @@ impl Content {
             MetadataRecord::FeatureLevel(feature) => {
                 let level = self.features.entry(feature.name.to_owned()).or_default();
                 *level = feature.feature_level.max(*level);
-            }
-            MetadataRecord::RemoveTopic(topic) => {
-                self.removed_topics.insert(topic.topic_id);
             }
             MetadataRecord::BeginTransaction(_) => {
                 self.first_transaction.get_or_insert(at);

@@ -26,6 +26,8 @@ pub struct Finding {
     pub expected: String,
     /// What is there.
     pub found: String,
+    /// The likeliest cause, if the rest does not say it.
+    pub cause: Option<&'static str>,
     /// The next step.
     pub remedy: Remedy,
     pub(crate) fix: Option<Fix>,
@@ -57,6 +59,7 @@ impl Finding {
             offset: None,
             expected,
             found,
+            cause: None,
             remedy,
             fix: None,
         }
@@ -114,6 +117,18 @@ impl Finding {
         )
     }
 
+    /// Returns the text that follows what was found: the cause and the next step. If it has more than one line, it begins with a line end.
+    pub fn advice(&self) -> String {
+        let steps = self.remedy.to_string().replace('\n', "\n    ");
+
+        match self.cause {
+            Some(cause) => format!("\n  likely cause: {cause}\n  next step: {steps}"),
+            None if steps.contains('\n') => format!("\n  next step: {steps}"),
+            None if self.remedy == Remedy::Nothing => String::new(),
+            None => format!("; {steps}"),
+        }
+    }
+
     /// Two findings with the same place are about the same damage.
     pub(super) fn place(&self) -> (&'static str, &Path, u64) {
         (self.kind.name(), &self.path, self.position)
@@ -122,12 +137,13 @@ impl Finding {
 
 impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Finding { path, position, expected, found, remedy, .. } = self;
-        write!(
-            f,
-            "{}, byte {position}: expected {expected}, found {found}; next step: {remedy}",
-            path.display()
-        )
+        let Finding { path, position, offset, expected, found, .. } = self;
+
+        write!(f, "{}", path.display())?;
+        if *position > 0 || offset.is_some() {
+            write!(f, ", byte {position}")?;
+        }
+        write!(f, ": expected {expected}, found {found}{}", self.advice())
     }
 }
 

@@ -8,7 +8,7 @@ use kraftlog_core::{Epoch, Offset, SnapshotId};
 
 /// The distance of the new epoch from every known one. Old controllers that still run continue to elect leaders; they must not
 /// reach the epoch of the restored quorum.
-pub const EPOCH_DISTANCE: i32 = 1_000_000;
+pub const EPOCH_DISTANCE: i32 = kraftlog_core::internal::RESTORE_EPOCH_DISTANCE;
 
 /// A restore appends kraft.version, the voters, the end of a transaction, and the next producer id.
 const RESTORE_RECORDS_MAX: i64 = 4;

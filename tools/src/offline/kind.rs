@@ -43,7 +43,7 @@ impl fmt::Display for Verdict {
     }
 }
 
-/// What helps against a finding. `Display` is the next step.
+/// What helps against a finding. `Display` is the next step, and can have several lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Remedy {
@@ -83,7 +83,12 @@ impl fmt::Display for Remedy {
             Remedy::Identity => "do not format; get the file from a backup, or run `kraftlog repair -c FILE --rebuild-identity`",
             Remedy::Replace => "replace the directory of this node; `kraftlog repair` prints the steps",
             Remedy::Operator(step) | Remedy::Advice(step) => step,
-            Remedy::Restore => "do not start the node; restore it from a copy of its log. `kraftlog repair` prints the steps",
+            Remedy::Restore => {
+                "do not start the node yet.\n\
+                 If you know that these partitions are left over, move their directories out of the log directories, and keep them.\n\
+                 Otherwise restore the node from a newer copy of its log, or with surveys; `kraftlog repair` prints the steps:\n  \
+                 kraftlog restore -c CONFIG --from DIR"
+            }
             Remedy::Nothing => "none",
             Remedy::RepairLater => "look at the other findings and notes first; then `kraftlog repair` corrects this, too",
             Remedy::CopyOrLoss => {
@@ -96,9 +101,9 @@ impl fmt::Display for Remedy {
 
 const NEWER: Remedy = Remedy::Operator("use a newer kraftlog, and start only the release that wrote this");
 const NEWER_RECORD: Remedy = Remedy::Operator(
-    "the bytes are intact; use a newer kraftlog if one knows them, and start only the release that wrote them. Backups and a restore \
-     without surveys keep all bytes. A restore with surveys or --at needs a point before this record, and shell, diff, history, and \
-     revert lack what it says",
+    "the bytes are intact; use a newer kraftlog if one knows them, and start only the release that wrote them.\n\
+     Backups and a restore without surveys keep all bytes.\n\
+     A restore with surveys or --at needs a point before this record, and shell, diff, history, and revert lack what it says",
 );
 const NEWER_FEATURE: Remedy = Remedy::Operator(
     "the bytes are intact; use a newer kraftlog if one knows this level, and start only the release that wrote it. Backups and restores \
@@ -278,7 +283,7 @@ kinds! {
     );
     /// A record has an unknown tagged field.
     UnknownField: Sound, Advice(
-        "the bytes are intact, and a newer Kafka or another distribution wrote them. Backups and a restore without surveys keep the field. \
+        "the bytes are intact, and a newer Kafka or another distribution wrote them. Backups and a restore without surveys keep the field.\n\
          A restore with surveys or --at needs a point before this record, and shell, diff, history, and revert ignore the field"
     );
     /// A control record has an unknown type or tagged field.
@@ -295,6 +300,14 @@ kinds! {
     NewVoter: Sound, Advice(
         "stop no other voter until this one has caught up, and do not delete the file. Kafka ignores it, so start Kafka here only while \
          the other voters have a leader"
+    );
+    /// The log assigns replicas to the node that none of its log directories has. A crash during their creation leaves this.
+    PartitionsMissing: Sound, Advice("if they had records, run `kraftlog check-start` before a start");
+    /// A formatted controller has neither a log nor bootstrap records.
+    LogMissing: Sound, Advice(
+        "bring the folder back. Without it, start the node only while other voters have a leader.\n\
+         An only voter would begin an empty cluster, so restore it from a copy of its log:\n  \
+         kraftlog restore -c CONFIG --from DIR"
     );
 }
 

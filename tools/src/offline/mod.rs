@@ -32,7 +32,6 @@
 //! ```
 
 mod age;
-pub(crate) mod broker_disks;
 pub(crate) mod chain;
 mod changes;
 pub(crate) mod compare;
@@ -46,6 +45,7 @@ pub(crate) mod judge;
 mod kind;
 pub(crate) mod load;
 pub(crate) mod log_map;
+pub(crate) mod missing_replicas;
 mod older_voter;
 pub(crate) mod place;
 pub(crate) mod progress;

@@ -83,9 +83,9 @@ pub struct NodeReport {
     /// The snapshot from which a node starts replaces the log.
     pub(crate) is_replaced: bool,
     /// The log directories whose partitions can show a loss of this log.
-    pub(super) compared_dirs: Vec<PathBuf>,
-    /// Its records do not explain a partition in these directories. That is not always a finding.
-    pub(crate) has_unknown_partitions: bool,
+    pub(crate) compared_dirs: Vec<PathBuf>,
+    /// kraftlog has written the end of its log, and not Kafka.
+    pub(super) is_from_kraftlog: bool,
     /// The epoch in its `quorum-state`.
     pub(crate) voted_epoch: Option<Epoch>,
     /// The ids of its log directories.

@@ -93,6 +93,6 @@ async fn once(
     let comparisons = compare::all(disk, &mut nodes, progress).await?;
 
     let mut report = Report { nodes, comparisons };
-    older_voter::check(disk, places, &mut report);
+    older_voter::check(disk, places, &mut report).await?;
     Ok(report)
 }

@@ -13,7 +13,6 @@ use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batch, BatchHeader, HEADER_BYTES};
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::names::Name;
 use kraftlog_core::inspect::{FoundSegment, LogFiles};
-use kraftlog_core::internal::UnknownPartitions;
 use kraftlog_core::{Epoch, Offset, SnapshotId};
 use kraftlog_io::disk::list_through_links;
 use kraftlog_io::{Disk, EntryKind, IoError, OpenHow, disk};
@@ -73,7 +72,6 @@ impl StateFiles {
             let log = segments::read(
                 Job { disk, place: &Place::of_folder(&dir), options, progress },
                 &found,
-                UnknownPartitions::default(),
                 &mut report,
             )
             .await?;

@@ -10,7 +10,7 @@ use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_core::Offset;
-use kraftlog_core::internal::UnknownPartitions;
+use kraftlog_core::internal::partitions_in_use;
 use kraftlog_io::{Disk, IoError};
 use std::collections::BTreeSet;
 
@@ -66,20 +66,20 @@ pub(super) async fn of_topic_in_use(
 ) -> Result<bool, IoError> {
     let dirs = [older, newer].into_iter().flat_map(|node| node.compared_dirs.iter().chain([&node.path]));
     let dirs = Vec::from_iter(BTreeSet::from_iter(dirs.cloned()));
-    let mut unknown = UnknownPartitions::in_dirs(disk, &dirs, None).await;
-    let all = unknown.missing_topics();
-    if all == 0 {
+    let in_use =
+        BTreeSet::from_iter(partitions_in_use(disk, &dirs).await.into_iter().map(|(topic, ..)| topic));
+    if in_use.is_empty() {
         return Ok(false);
     }
 
     let chain = Chain::newest(disk, older).await?;
+    let mut is_in_use = false;
     let read = chain.records(disk, |place, record| {
-        if matches!(record, MetadataRecord::Topic(_)) && place.is_some_and(|(offset, _)| offset >= at) {
-            unknown.apply(&record);
-        }
+        is_in_use |= place.is_some_and(|(offset, _)| offset >= at)
+            && matches!(record, MetadataRecord::Topic(topic) if in_use.contains(&topic.topic_id));
     });
     read.await?;
-    Ok(unknown.missing_topics() < all)
+    Ok(is_in_use)
 }
 
 /// The leader of a leader change.

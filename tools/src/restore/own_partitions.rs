@@ -1,174 +1,162 @@
-//! Compares the chosen copy with the partitions of this node, for a restore without surveys.
-//!
-//! The copy must match them: it assigns each of them to this node, has their leader epochs, and assigns no other one to its disks. Otherwise
-//! the partitions may be newer than the copy, and a start loses records. Only the log of the node itself can show that they are older.
+//! Compares the chosen copy with the partitions of this node, for a restore without surveys. The engine's `Mismatch` decides.
 
 use super::copy::LogCopy;
 use super::error::RestoreError;
 use super::old_files::old_files;
 use super::reach::ends_with_fit;
 use super::request::RestoreRequest;
-use super::state::RestoredState;
-use crate::offline::broker_disks::BrokerDisks;
-use crate::offline::judge::partitions::{doubtful_move, lost_partitions};
+use crate::offline::judge::partitions::{partition_findings, unknown_partitions};
+use crate::offline::missing_replicas::{BrokerDisks, has_other_brokers};
 use crate::offline::{Finding, Kind, Point, Remedy, StateError, state_at};
-use kraftlog_core::internal::UnknownPartitions;
-use kraftlog_core::node::{Ensemble, ProcessRole};
+use kraftlog_core::Offset;
+use kraftlog_core::internal::{Lack, Standing};
+use kraftlog_core::node::{Ensemble, NodeConfig, ProcessRole};
+use kraftlog_image::Image;
 use kraftlog_io::Disk;
 
 const FOR_RESTORE: Remedy = Remedy::Operator(
-    "check log.dirs and the mounted disks. If another broker has a newer log, add its metadata directory with --from. Otherwise stop all brokers, survey each with `kraftlog info -c CONFIG --partitions --output json`, and add these files with --from",
+    "check log.dirs and the mounted disks.\n\
+     If another node or a backup has a newer log, add its metadata directory with --from.\n\
+     Otherwise stop all brokers, survey each with this command, and add these files with --from:\n  \
+     kraftlog info -c CONFIG --partitions --output json",
 );
 pub(super) const FOR_JOIN: Remedy = Remedy::Operator(
-    "check log.dirs and the mounted disks. To keep all records, if no restored controller has started: move __cluster_metadata-0 away on each controller that has the restored log, and begin the restore again, with a newer log or with surveys. To continue although records can be lost, add --accept-loss",
+    "check log.dirs and the mounted disks.\n\
+     To keep all records, if no restored controller has started: move __cluster_metadata-0 away on each controller that has the restored log.\n\
+     Then begin the restore again, with a newer log or with surveys.\n\
+     To continue although records can be lost, add --accept-loss",
 );
 
-/// The partitions in the log directories of the restored node.
-pub(super) struct OwnPartitions<'a> {
-    pub(super) disk: &'a dyn Disk,
-    pub(super) request: &'a RestoreRequest,
-    pub(super) ensemble: &'a Ensemble,
+impl LogCopy {
+    /// Returns a finding if this log assigns replicas to the node that none of its log directories has. It is a note, unless a start would
+    /// lose the records of other replicas.
+    ///
+    /// # Errors
+    /// Those of the disk.
+    pub async fn missing_partitions(
+        &self,
+        disk: &dyn Disk,
+        config: &NodeConfig,
+    ) -> Result<Option<Finding>, RestoreError> {
+        if !config.has_role(ProcessRole::Broker) || ends_with_fit(disk, &self.report).await {
+            return Ok(None);
+        }
+        missing(disk, config, self, &read_image(disk, self).await?, Standing::Leads).await
+    }
 }
 
-/// How a log differs from the partitions.
-#[derive(Default)]
-struct Mismatch {
-    findings: Vec<Finding>,
-    /// The difference cannot have arisen while the node was down.
-    rules_out_downtime: bool,
+/// Returns the doubts for the plan, or refuses the copy unless the request accepts a loss. `image` is the state of `chosen`, if it is known.
+pub(super) async fn compare(
+    disk: &dyn Disk,
+    request: &RestoreRequest,
+    chosen: &LogCopy,
+    image: Option<&Image>,
+) -> Result<Vec<Finding>, RestoreError> {
+    let (config, is_broker) = (&request.config, request.config.has_role(ProcessRole::Broker));
+    let image = match image {
+        None if is_broker => read_image(disk, chosen).await?,
+        image => image.cloned().unwrap_or_default(),
+    };
+
+    // A directory that was only formatted has no log.
+    let own = request.own_copy().filter(|own| own.has_metadata);
+    let standing =
+        if own.is_none() && has_other_brokers(&image, config) { Standing::Replaces } else { Standing::Leads };
+
+    let mut findings = unknown(disk, config, chosen, own, standing).await?;
+    if is_broker {
+        findings.extend(missing(disk, config, chosen, &image, standing).await?);
+    }
+
+    let accepts_loss = if request.join { request.accept_loss } else { request.older_copy.is_some() };
+    if let Some(proof) = findings.iter().find(|finding| finding.forbids_start())
+        && !accepts_loss
+        && !is_repetition(disk, chosen, own).await?
+    {
+        let remedy = if request.join { FOR_JOIN } else { proof.remedy };
+        let finding = Box::new(Finding { remedy, ..proof.clone() });
+        return Err(RestoreError::Unsound { dir: chosen.path.clone(), finding, lacks_records: true });
+    }
+
+    findings.retain(|new| chosen.report.doubts().all(|doubt| doubt.expected != new.expected));
+    Ok(findings)
 }
 
-impl OwnPartitions<'_> {
-    /// Returns the doubts for the plan. Unless `accepts_loss`, it refuses a copy that does not match. `state` is that of `chosen`.
-    pub(super) async fn compare(
-        &self,
-        chosen: &LogCopy,
-        state: &RestoredState,
-        accepts_loss: bool,
-    ) -> Result<Vec<Finding>, RestoreError> {
-        let unassigned = self.unassigned(chosen).await?;
-        let assigned = self.assigned(chosen, state).await?;
+/// True if a restore has put this log here, and has had more to judge by: surveys, or the old log of the node.
+async fn is_repetition(
+    disk: &dyn Disk,
+    chosen: &LogCopy,
+    own: Option<&LogCopy>,
+) -> Result<bool, RestoreError> {
+    let Some(own) = own.filter(|own| own.report.position() == chosen.report.position()) else {
+        return Ok(false);
+    };
 
-        if let Some(first) = unassigned.findings.first().or(assigned.findings.first())
-            && !accepts_loss
-            && !self.is_repetition(chosen).await?
-            && !self.is_explained_by_own_log(chosen, &unassigned, &assigned).await?
-        {
-            return Err(self.refusal(chosen, first));
-        }
+    Ok(ends_with_fit(disk, &own.report).await
+        || (own.unused_restore().is_some() && !old_files(disk, &own.path).await?.is_empty()))
+}
 
-        // A note lists the same partitions in another form, so `found` can differ.
-        let is_new = |new: &Finding| chosen.report.doubts().all(|doubt| doubt.expected != new.expected);
-        Ok(unassigned.findings.into_iter().chain(assigned.findings).filter(is_new).collect())
+async fn unknown(
+    disk: &dyn Disk,
+    config: &NodeConfig,
+    chosen: &LogCopy,
+    own: Option<&LogCopy>,
+    mut standing: Standing,
+) -> Result<Vec<Finding>, RestoreError> {
+    let (dirs, node) = (config.all_dirs(), Some(config.node_id()));
+    let unknown = unknown_partitions(disk, &chosen.report, &dirs, node).await?;
+
+    // The log of the node is the earlier history of a copy that begins later. If it has a topic that the copy lacks, that was deleted.
+    let earlier = own.filter(|own| own.last_change() <= chosen.last_change() && chosen.start > Offset::ZERO);
+    let lacks_only_topics = unknown.iter().all(|one| one.lack == Lack::Topic || !one.refuses(standing));
+    if let Some(own) = earlier.filter(|_| lacks_only_topics && !unknown.is_empty())
+        && !unknown_partitions(disk, &own.report, &dirs, node).await?.iter().any(|one| one.refuses(standing))
+    {
+        standing = Standing::Follows;
     }
+    Ok(partition_findings(&unknown, &chosen.report, standing))
+}
 
-    /// True if a restore has put this log here, and has had more to judge by: surveys, or the old log of the node.
-    async fn is_repetition(&self, chosen: &LogCopy) -> Result<bool, RestoreError> {
-        let is_same = |own: &&LogCopy| own.report.position() == chosen.report.position();
-        let Some(own) = self.own_log().filter(is_same) else { return Ok(false) };
+async fn missing(
+    disk: &dyn Disk,
+    config: &NodeConfig,
+    copy: &LogCopy,
+    image: &Image,
+    standing: Standing,
+) -> Result<Option<Finding>, RestoreError> {
+    // A restore refuses an offline directory.
+    let ensemble = Ensemble::load(disk, &config.all_dirs(), config.metadata_dir()).await;
+    let missing =
+        BrokerDisks::read(disk, config, &ensemble, &[]).await.missing(disk, &copy.report, image).await?;
+    let Some(worst) = missing.iter().min_by_key(|replica| !replica.refuses(standing)) else {
+        return Ok(None);
+    };
 
-        Ok(ends_with_fit(self.disk, &own.report).await
-            || (own.unused_restore().is_some() && !old_files(self.disk, &own.path).await?.is_empty()))
-    }
+    let expected = format!("a directory for {}", worst.name.escape_debug());
+    let trace = worst.trace.as_ref().map_or_else(String::new, |(_, words)| format!(" ({words})"));
+    let found =
+        format!("none{trace}. This node lacks {} partition(s), and creates them empty", missing.len());
 
-    /// True if the log of the node is whole and matches its partitions, and `chosen` is the same log, or adds what happened while the node
-    /// was down.
-    async fn is_explained_by_own_log(
-        &self,
-        chosen: &LogCopy,
-        unassigned: &Mismatch,
-        assigned: &Mismatch,
-    ) -> Result<bool, RestoreError> {
-        // Its judgement has also seen the deletions before the newest snapshot.
-        let is_usable = |own: &&LogCopy| own.loss().is_none() && !own.report.has_unknown_partitions;
-        let Some(own) = self.own_log().filter(is_usable) else { return Ok(false) };
-        if chosen.last_change() == own.last_change() {
-            return Ok(assigned.findings.is_empty());
-        }
-
-        // Nothing happens while an only voter is down.
-        let may_have_been_down = chosen.last_change() > own.last_change()
-            && !self.has_led_alone()
-            && !unassigned.rules_out_downtime
-            && !assigned.rules_out_downtime;
-        Ok(may_have_been_down && self.assigned(own, &RestoredState::NotReplayed).await?.findings.is_empty())
-    }
-
-    /// A directory that was only formatted has none.
-    fn own_log(&self) -> Option<&LogCopy> {
-        self.request.own_copy().filter(|own| own.has_metadata)
-    }
-
-    /// True if a leader has written the end of the log of this node, and no other voter is known.
-    fn has_led_alone(&self) -> bool {
-        self.own_log().filter(|own| own.unused_restore().is_none()).is_some_and(|own| {
-            // Without its vote, the files of a static voter do not name the voters. Bootstrap servers can be those of the new quorum.
-            own.report.is_only_voter()
-                || (own.report.voters.is_empty() && self.request.config.static_voters().len() <= 1)
-        })
-    }
-
-    fn refusal(&self, chosen: &LogCopy, finding: &Finding) -> RestoreError {
-        let remedy = if self.request.join { FOR_JOIN } else { FOR_RESTORE };
-
-        // This note also has the steps for a partition that was really moved.
-        let same_log = self.own_log().filter(|own| own.last_change() == chosen.last_change());
-        let note = same_log.and_then(|own| doubtful_move(&own.report));
-
-        let finding = Box::new(note.cloned().unwrap_or_else(|| Finding { remedy, ..finding.clone() }));
-        RestoreError::Unsound { dir: chosen.path.clone(), finding, lacks_records: true }
-    }
-
-    /// The partitions that `copy` does not assign to this node.
-    async fn unassigned(&self, copy: &LogCopy) -> Result<Mismatch, RestoreError> {
-        let config = &self.request.config;
-        let mut unknown =
-            UnknownPartitions::in_dirs(self.disk, &config.all_dirs(), Some(config.node_id())).await;
-        let topics = unknown.missing_topics();
-        if topics == 0 {
-            return Ok(Mismatch::default());
-        }
-
-        copy.chain.records(self.disk, |_, record| unknown.apply(&record)).await?;
-        Ok(Mismatch {
-            findings: Vec::from_iter(lost_partitions(&unknown, &copy.report)),
-            // A log without any topic of this node has probably begun again.
-            rules_out_downtime: unknown.missing_topics() == topics,
-        })
-    }
-
-    /// The partitions that `copy` assigns to this node, and that are missing or newer.
-    async fn assigned(&self, copy: &LogCopy, state: &RestoredState) -> Result<Mismatch, RestoreError> {
-        let (config, part_dir) = (&self.request.config, &copy.report.part_dir);
-        if !config.has_role(ProcessRole::Broker) {
-            return Ok(Mismatch::default());
-        }
-
-        let image = match state.image() {
-            Some(image) => image.clone(),
-            // Unlike the replay of a restore, this passes records of unknown types.
-            None => match state_at(self.disk, &copy.path, Point::End, &|_| {}).await {
-                Ok(state) => state.image,
-                Err(StateError::Io(error)) => return Err(error.into()),
-                Err(_) => return Ok(Mismatch::default()),
-            },
-        };
-
-        // A restore refuses an offline directory.
-        let disks = BrokerDisks::read(self.disk, config, self.ensemble, &[]).await;
-        let newer = disks.newer_epochs(&image, part_dir);
-        let mut missing = disks.missing(&image, self.has_led_alone());
-        missing.retain(|replica| replica.may_lose_records);
-
-        let of_missing = missing.first().map(|first| {
-            let expected =
-                format!("a directory for {}, or its move to other brokers", first.name.escape_debug());
-            let found = format!("neither, for {} partition(s)", missing.len());
-            Finding { remedy: Remedy::Restore, ..Finding::new(Kind::LostRecords, part_dir, expected, found) }
+    let kind = if worst.refuses(standing) { Kind::LostRecords } else { Kind::PartitionsMissing };
+    let mut finding = Finding::new(kind, &copy.report.part_dir, expected, found);
+    if worst.refuses(standing) {
+        finding.remedy = FOR_RESTORE;
+        finding.cause = Some(match worst.trace {
+            Some(_) => {
+                "a disk or a directory was removed. If the empty replica leads, the others remove their records"
+            }
+            None => {
+                "the copy is older than a move to other brokers, which would then rename these partitions to *-stray"
+            }
         });
-        Ok(Mismatch {
-            rules_out_downtime: newer.is_some() || missing.iter().any(|replica| replica.can_lead),
-            findings: of_missing.into_iter().chain(newer).collect(),
-        })
+    }
+    Ok(Some(finding))
+}
+
+/// Unlike the replay of a restore, this passes records of unknown types. A state that cannot be read is empty.
+async fn read_image(disk: &dyn Disk, copy: &LogCopy) -> Result<Image, RestoreError> {
+    match state_at(disk, &copy.path, Point::End, &|_| {}).await {
+        Err(StateError::Io(error)) => Err(error.into()),
+        state => Ok(state.map(|state| state.image).unwrap_or_default()),
     }
 }

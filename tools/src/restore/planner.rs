@@ -5,7 +5,6 @@ use super::distance::{epoch_above, producer_id_above};
 use super::error::RestoreError;
 use super::fitting::Fitting;
 use super::missing::Missing;
-use super::own_partitions::OwnPartitions;
 use super::plan::RestorePlan;
 use super::quorum::{self, QuorumKind};
 use super::request::RestoreRequest;
@@ -14,7 +13,6 @@ use super::state::RestoredState;
 use super::target::{check_other_dirs, target};
 use super::{choice, install};
 use crate::offline::judge::no_log::has_partitions;
-use crate::offline::judge::partitions::doubtful_move;
 use crate::offline::progress::OnProgress;
 use crate::offline::{Finding, Place, Remedy, Target};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
@@ -127,10 +125,6 @@ impl<'a, R: FnMut() -> u64> Planner<'a, R> {
         cluster_id(self.request, copy, self.own.as_ref())
     }
 
-    pub(super) fn own_partitions(&self) -> OwnPartitions<'_> {
-        OwnPartitions { disk: self.disk, request: self.request, ensemble: &self.ensemble }
-    }
-
     /// True if the node can lead this log where it is, for example after a restore.
     pub(super) fn is_only_voter(&self, copy: &LogCopy) -> bool {
         let config = &self.request.config;
@@ -238,15 +232,14 @@ pub(super) fn refuse_needless(request: &RestoreRequest) -> Result<(), RestoreErr
     let Some(own) = request.own_copy() else { return Ok(()) };
     let dir = request.config.metadata_dir().to_path_buf();
 
-    let doubtful_move = doubtful_move(&own.report);
     let needs_work =
         |finding: &&Finding| !matches!(finding.remedy, Remedy::Advice(_)) && !finding.is_left_by_repair();
-    Err(match own.report.findings.iter().find(needs_work).or(doubtful_move) {
+    Err(match own.report.findings.iter().find(needs_work) {
         None => RestoreError::NotNeeded { node_id: request.config.node_id(), dir },
         Some(finding) => RestoreError::Unsound {
             dir,
             finding: Box::new(finding.clone()),
-            lacks_records: own.loss().or(doubtful_move).is_some(),
+            lacks_records: own.loss().is_some(),
         },
     })
 }

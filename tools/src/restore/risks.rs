@@ -55,8 +55,9 @@ impl RestorePlan {
     pub fn risks(&self, request: &RestoreRequest, reports: &[ReportFile], now_ms: i64) -> RestoreRisks {
         let chosen = &self.chosen;
         let nodes = Nodes::of(self, request, reports);
-        let all_are_compared =
-            !chosen.brokers.is_empty() && nodes.brokers_not_compared.is_empty() && self.doubts.is_empty();
+        let all_are_compared = !chosen.brokers.is_empty()
+            && nodes.brokers_not_compared.is_empty()
+            && !self.doubts.iter().any(|doubt| doubt.kind.concerns_records());
 
         let age_ms = chosen.newest_record_ms.map(|time| now_ms.saturating_sub(time));
         // If the clocks differ, the age is not known.

@@ -8,6 +8,7 @@ use super::fitted::FitRequest;
 use super::fitting::Fitting;
 use super::later::Later;
 use super::not_understood::refuse_incomplete_state;
+use super::own_partitions;
 use super::plan::RestorePlan;
 use super::planner::{Decision, Numbers, Planner, refuse_needless, refuse_needless_for_only_voter};
 use super::quorum::QuorumKind;
@@ -115,8 +116,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         let replayed = self.state.replay(disk, &copy).await?;
 
         // This error waits, because a missing disk or an empty copy has a better one.
-        let partitions =
-            self.own_partitions().compare(&copy, &self.state, request.older_copy.is_some()).await;
+        let partitions = own_partitions::compare(disk, request, &copy, self.state.image()).await;
 
         if is_restored && partitions.is_ok() {
             refuse_needless(request)?;
@@ -150,7 +150,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         if has_joined {
             // A node that has run since has newer partitions.
             if request.own_copy().is_some_and(|own| own.ends_with_static_restore) {
-                self.own_partitions().compare(restored, &self.state, request.accept_loss).await?;
+                own_partitions::compare(disk, request, restored, self.state.image()).await?;
             }
             refuse_needless(request)?;
         }
@@ -168,7 +168,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         if !self.fitting.has_broker() {
             decision
                 .doubts
-                .extend(self.own_partitions().compare(restored, &self.state, request.accept_loss).await?);
+                .extend(own_partitions::compare(disk, request, restored, self.state.image()).await?);
         }
 
         let directory_id = self.fitting.new_directory_id().unwrap_or(directory_id);

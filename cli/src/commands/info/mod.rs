@@ -133,7 +133,7 @@ fn conclude(problems: &[String], log: &LogSection, survey: Option<&Survey>) -> (
     let note = format!(
         "the survey is complete. The exit status is 1 for {} beside it: {}{}",
         count(problems.len(), "problem"),
-        printable(first),
+        printable(first.lines().next().unwrap_or_default()),
         if problems.len() > 1 { " (the report has the others)" } else { "" }
     );
     (Exit::FINDINGS, Some(note))

@@ -33,7 +33,7 @@ fn refusal_reason(finding: &Finding) -> Option<&'static str> {
         (Remedy::Repair | Remedy::RepairLater | Remedy::Advice(_) | Remedy::Nothing, _) => return None,
         (Remedy::CopyOrLoss, _) => "a repair would erase the only sign that records may be missing",
         (Remedy::Restore, _) => {
-            "only the partitions of topics show the loss, so a repair cannot know which records are missing"
+            "only the partitions of topics show the loss, so a repair cannot know which records are missing. If you know that they are left over, move their directories out of the log directories, and keep them"
         }
         (Remedy::Identity, _) => "a repair writes meta.properties only with --rebuild-identity",
         _ if finding.is_left_by_repair() => {

@@ -36,7 +36,8 @@ pub(super) fn print_steps_left(
     let copy = rt::block_on(LogCopy::read(&**disk, dir)).map_err(|error| failure(&error.into()))?;
     let old = rt::block_on(old_files(&**disk, dir)).map_err(|error| failure(&error))?;
     let fit = rt::block_on(FitSummary::read(&**disk, dir)).map_err(|error| failure(&error))?;
-    for doubt in copy.report.doubts() {
+    let missing = rt::block_on(copy.missing_partitions(&**disk, config)).map_err(|error| failure(&error))?;
+    for doubt in copy.report.doubts().chain(&missing) {
         say(format_args!("warning: {}", findings::sentence(doubt)));
     }
 

@@ -20,8 +20,9 @@ pub use crate::values::config::SEGMENT_BYTES_MAX;
 // Readers.
 pub use crate::files::zeros::{is_zero, len_before_zeros};
 pub use crate::inspect::resume::intact_batch;
-pub use crate::node::partitions::{TopicId, partition_names};
-pub use crate::node::unknown_partitions::{Lack, UnknownPartitions};
+pub use crate::node::mismatch::{Eligibility, Lack, Mismatch, RESTORE_EPOCH_DISTANCE, Standing, Trace};
+pub use crate::node::partitions::{TopicId, partition_names, partitions_in_use};
+pub use crate::node::unknown_partitions::{UnknownPartition, UnknownPartitions};
 pub use crate::recover::batch_reader::BatchReader;
 pub use crate::recover::following::data_len;
 pub use crate::recover::found::small_file;

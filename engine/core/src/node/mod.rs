@@ -45,6 +45,7 @@ mod learned;
 pub(crate) mod listeners;
 mod log_properties;
 pub(crate) mod loopback;
+pub(crate) mod mismatch;
 pub(crate) mod partitions;
 mod plan;
 mod start;

@@ -1,15 +1,16 @@
-//! The directories of the partitions in a log directory, and the topic that each belongs to.
+//! The directories of the partitions in a log directory, and what their names and small files say.
 
 use crate::recover::found::small_file;
-use kraftlog_codecs::names::{self, PartitionDir};
+use kraftlog_codecs::epochs;
+use kraftlog_codecs::names::{self, Name, PartitionDir};
 use kraftlog_codecs::partition_metadata::PartitionMetadata;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::disk::list_through_links;
 use kraftlog_io::{Disk, EntryKind, IoError};
 use std::path::{Path, PathBuf};
 
-/// Kafka reads two lines, and ignores the rest.
-const ID_FILE_BYTES_MAX: usize = 64 << 20;
+/// The limit for the small files of a partition.
+const FILE_BYTES_MAX: usize = 64 << 20;
 
 /// What `partition.metadata` says.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,7 +29,7 @@ impl TopicId {
     /// # Errors
     /// Those of the disk.
     pub async fn read(disk: &dyn Disk, dir: &Path) -> Result<TopicId, IoError> {
-        let bytes = small_file(disk, &dir.join(names::PARTITION_METADATA), ID_FILE_BYTES_MAX).await?;
+        let bytes = small_file(disk, &dir.join(names::PARTITION_METADATA), FILE_BYTES_MAX).await?;
         Ok(bytes.map_or(TopicId::Missing, |bytes| {
             PartitionMetadata::parse(&bytes).map_or(TopicId::Damaged, |file| TopicId::Known(file.topic_id))
         }))
@@ -56,7 +57,7 @@ pub async fn partition_names(disk: &dyn Disk, log_dir: &Path) -> Result<Vec<Stri
 
 /// The partitions that have a topic id and were not set aside, each with that id and its number. What cannot be read proves nothing,
 /// and is left out. A `*-future` directory counts: after the loss of a disk, it can be the only one with the records.
-pub(super) async fn partitions_in_use(disk: &dyn Disk, log_dirs: &[PathBuf]) -> Vec<(Uuid, i32, PathBuf)> {
+pub async fn partitions_in_use(disk: &dyn Disk, log_dirs: &[PathBuf]) -> Vec<(Uuid, i32, PathBuf)> {
     let mut found = Vec::new();
     for dir in log_dirs {
         for name in partition_names(disk, dir).await.unwrap_or_default() {
@@ -70,4 +71,20 @@ pub(super) async fn partitions_in_use(disk: &dyn Disk, log_dirs: &[PathBuf]) -> 
         }
     }
     found
+}
+
+/// False if the partition in `dir` has never had a record.
+pub(super) async fn has_records(disk: &dyn Disk, dir: &Path) -> bool {
+    let Ok(entries) = list_through_links(disk, dir).await else { return true };
+
+    // With tiered storage, the records before an empty segment are elsewhere.
+    entries
+        .iter()
+        .any(|entry| matches!(Name::parse(&entry.name), Name::Segment(base) if base > 0 || entry.len > 0))
+}
+
+/// The last leader epoch of the partition in `dir`, unless its file is missing or damaged.
+pub(super) async fn last_epoch(disk: &dyn Disk, dir: &Path) -> Option<i32> {
+    let bytes = small_file(disk, &dir.join(names::LEADER_EPOCH_CHECKPOINT), FILE_BYTES_MAX).await.ok()??;
+    epochs::parse(&bytes).ok()?.last().map(|entry| entry.epoch)
 }

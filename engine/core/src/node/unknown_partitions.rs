@@ -1,158 +1,203 @@
-//! Compares the partitions in the log directories of a node with metadata records.
+//! Finds the partitions in the log directories of a node that its metadata log does not explain. `mismatch` decides what that means.
 //!
-//! A broker creates a partition only after committed records have made it a replica of that partition. At its start, it sets each
-//! partition aside for which the metadata lacks the topic, the partition, or this replica.
-//!
-//! The directory of a deleted topic stays while no broker runs, so the deletion explains it. A move to other brokers does not: the log may
-//! have lost a later move back. The records of a transaction count only when it has ended, because the next leader aborts an open one.
+//! The caller first applies the records of the newest state. Those of a transaction count only when it has ended, because the next leader
+//! aborts an open one. If a partition is left, the caller also applies all records of the log as history. These can show that its topic
+//! was deleted, or that it was moved away.
 
-use super::partitions::partitions_in_use;
-use crate::values::ids::NodeId;
+use super::mismatch::{Lack, Mismatch, Standing};
+use super::partitions::{has_records, last_epoch, partitions_in_use};
+use crate::values::ids::{NodeId, Offset};
 use kraftlog_codecs::metadata::{
-    EndTransactionRecord, MetadataRecord, PartitionChangeRecord, PartitionRecord, TopicRecord,
+    Array, EndTransactionRecord, MetadataRecord, PartitionChangeRecord, PartitionRecord, TopicRecord,
 };
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::Disk;
-use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
-use std::path::{Path, PathBuf};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::{Range, RangeInclusive};
+use std::path::PathBuf;
 
-/// What the records lack of a partition. A greater value means that they have more of it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Lack {
-    /// No record has the id of its topic.
-    Topic,
-    /// Its topic has no partition with this number.
-    Partition,
-    /// No record makes this node one of its replicas.
-    Replica,
-    /// This node was one of its replicas, but the last assignment has only other brokers.
-    MoveBack,
-}
+const LEADER_UNCHANGED: i32 = -2;
 
 /// The id of a topic, and the number of a partition.
 type Key = (Uuid, i32);
 
-/// What a series of records lacks of one partition. `None` if it explains the directory.
-type Outcome = Option<Lack>;
+/// The directory of a partition that a log does not explain.
+#[derive(Debug, Clone)]
+pub struct UnknownPartition {
+    /// The directory.
+    pub path: PathBuf,
+    /// From its `partition.metadata`.
+    pub topic_id: Uuid,
+    /// What the log lacks of it.
+    pub lack: Lack,
+    /// False if it has never had a record.
+    pub has_records: bool,
+}
 
-/// The outcome of two series, one after the other.
-fn in_sequence(earlier: Outcome, later: Outcome) -> Outcome {
-    match (earlier, later) {
-        (None | Some(Lack::MoveBack), Some(Lack::Replica)) => Some(Lack::MoveBack),
-        (_, Some(lack @ (Lack::Topic | Lack::Partition))) => earlier.map(|earlier| earlier.max(lack)),
-        _ => later,
+impl UnknownPartition {
+    /// See [`Mismatch::refuses`].
+    pub fn refuses(&self, standing: Standing) -> bool {
+        Mismatch::Unknown { lack: self.lack, has_records: self.has_records }.refuses(standing)
     }
 }
 
-/// Finds the partitions in use that records do not explain.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug)]
+struct Directory {
+    key: Key,
+    path: PathBuf,
+    has_records: bool,
+    last_epoch: Option<i32>,
+}
+
+/// What the state has of one partition.
+#[derive(Debug, Clone, Copy)]
+enum Known {
+    Nothing,
+    Topic,
+    Partition { placement: Placement, leader_epoch: i32 },
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Placement {
+    OnlyHere,
+    AlsoHere,
+    Elsewhere,
+}
+
+/// The comparison of the partitions in use with records.
+#[derive(Debug, Default)]
 pub struct UnknownPartitions {
     /// Without it, the replicas are not compared.
     node: Option<NodeId>,
-    /// A partition has two directories while it moves to another log directory.
-    partitions: BTreeMap<Key, (Outcome, Vec<PathBuf>)>,
-    /// The outcomes of the open transaction alone.
-    transaction: Option<BTreeMap<Key, Outcome>>,
+    /// A partition has two while it moves to another log directory.
+    dirs: Vec<Directory>,
+    /// It has the key of each directory.
+    state: BTreeMap<Key, Known>,
+    /// The changes of the open transaction.
+    transaction: Option<BTreeMap<Key, Known>>,
     /// True after the record of a partition in a version that this build cannot read.
     compares_only_topics: bool,
+    deleted: BTreeSet<Key>,
+    once_here: BTreeSet<Key>,
 }
 
 impl UnknownPartitions {
     /// All partitions in use in the log directories of this node.
     pub async fn in_dirs(disk: &dyn Disk, log_dirs: &[PathBuf], node: Option<NodeId>) -> UnknownPartitions {
-        let mut partitions = BTreeMap::new();
+        let mut dirs = Vec::new();
         for (topic, number, path) in partitions_in_use(disk, log_dirs).await {
-            let (_, paths) = partitions.entry((topic, number)).or_insert((Some(Lack::Topic), Vec::new()));
-            paths.push(path);
+            let (has_records, last_epoch) = (has_records(disk, &path).await, last_epoch(disk, &path).await);
+            dirs.push(Directory { key: (topic, number), path, has_records, last_epoch });
         }
-        UnknownPartitions { node, partitions, ..UnknownPartitions::default() }
+
+        let state = dirs.iter().map(|dir| (dir.key, Known::Nothing)).collect();
+        UnknownPartitions { node, dirs, state, ..UnknownPartitions::default() }
     }
 
-    /// Each of their directories, with the id of its topic. They are sorted by that id.
-    fn iter(&self) -> impl Iterator<Item = (Uuid, Lack, &Path)> {
-        self.partitions
-            .iter()
-            .filter_map(|((topic, _), (outcome, paths))| Some((*topic, (*outcome)?, paths)))
-            .filter(|(_, lack, _)| *lack == Lack::Topic || !self.compares_only_topics)
-            .flat_map(|(topic, lack, paths)| paths.iter().map(move |path| (topic, lack, path.as_path())))
+    /// True if the records so far explain each directory.
+    pub fn is_empty(&self) -> bool {
+        self.dirs.iter().all(|dir| self.lack(dir).is_none())
     }
 
-    /// What the records lack of each directory.
-    pub fn lacks(&self) -> impl Iterator<Item = Lack> {
-        self.iter().map(|(_, lack, _)| lack)
-    }
+    /// The result for a log with these offsets, sorted by what it lacks, and then by path.
+    pub fn finish(self, log: Range<Offset>) -> Vec<UnknownPartition> {
+        let mut all = Vec::from_iter(self.dirs.iter().filter_map(|dir| {
+            let was_never_here = log.start == Offset::ZERO && !self.once_here.contains(&dir.key);
+            let lack = match self.lack(dir)? {
+                _ if log.end == Offset::ZERO => Lack::Everything,
+                Lack::MoveBack if was_never_here => Lack::Replica,
+                lack => lack,
+            };
+            let (path, has_records) = (dir.path.clone(), dir.has_records);
+            Some(UnknownPartition { path, topic_id: dir.key.0, lack, has_records })
+        }));
 
-    /// Sorted by what the records lack, and then by path.
-    pub fn sorted(&self) -> Vec<(Lack, &Path)> {
-        let mut all = Vec::from_iter(self.iter().map(|(_, lack, path)| (lack, path)));
-        all.sort_unstable();
+        all.sort_unstable_by(|one, other| (one.lack, &one.path).cmp(&(other.lack, &other.path)));
         all
     }
 
-    /// The number of their topics that no record names.
-    pub fn missing_topics(&self) -> usize {
-        let mut topics =
-            Vec::from_iter(self.iter().filter_map(|(id, lack, _)| (lack == Lack::Topic).then_some(id)));
-        topics.dedup();
-        topics.len()
-    }
-
-    /// Takes the next record of a log or a snapshot.
-    #[inline]
+    /// Takes the next record of the newest snapshot, or of the log after it.
     pub fn apply(&mut self, record: &MetadataRecord<'_>) {
-        let of_topic = |id| (id, 0)..=(id, i32::MAX);
-
         match record {
-            _ if self.partitions.is_empty() => {}
-            MetadataRecord::Topic(topic) => self.update(of_topic(topic.topic_id), Some(Lack::Partition)),
-            MetadataRecord::RemoveTopic(topic) => self.update(of_topic(topic.topic_id), None),
-            MetadataRecord::Partition(partition) => self.apply_partition(partition),
-            MetadataRecord::PartitionChange(change) => {
-                if let Some(replicas) = &change.replicas {
-                    self.assign((change.topic_id, change.partition_id), replicas.iter());
-                }
+            MetadataRecord::Topic(topic) => self.update(of_topic(topic.topic_id), |_| Known::Topic),
+            MetadataRecord::RemoveTopic(topic) => self.update(of_topic(topic.topic_id), |_| Known::Nothing),
+            MetadataRecord::Partition(partition) => {
+                let key = (partition.topic_id, partition.partition_id);
+                let (placement, leader_epoch) = (self.placement(&partition.replicas), partition.leader_epoch);
+                self.update(key..=key, |_| Known::Partition { placement, leader_epoch });
             }
+            MetadataRecord::PartitionChange(change) => self.apply_change(change),
             MetadataRecord::BeginTransaction(_) => self.transaction = Some(BTreeMap::new()),
             MetadataRecord::EndTransaction(_) => self.end_transaction(),
-            MetadataRecord::AbortTransaction(_) => self.abort_transaction(),
+            MetadataRecord::AbortTransaction(_) => self.transaction = None,
             MetadataRecord::Unknown(unknown) => self.apply_unreadable(unknown.api_key),
             _ => {}
         }
     }
 
-    /// As [`apply`](UnknownPartitions::apply), for a caller that has decoded only this type.
-    #[inline]
-    pub fn apply_partition(&mut self, partition: &PartitionRecord<'_>) {
-        if !self.partitions.is_empty() {
-            self.assign((partition.topic_id, partition.partition_id), partition.replicas.iter());
+    /// Takes any record of the log.
+    pub fn apply_history(&mut self, record: &MetadataRecord<'_>) {
+        let (key, replicas) = match record {
+            MetadataRecord::Partition(new) => ((new.topic_id, new.partition_id), Some(new.replicas)),
+            MetadataRecord::PartitionChange(change) => {
+                ((change.topic_id, change.partition_id), change.replicas)
+            }
+            MetadataRecord::RemoveTopic(topic) => {
+                return self.deleted.extend(self.state.range(of_topic(topic.topic_id)).map(|(key, _)| *key));
+            }
+            _ => return,
+        };
+
+        let is_here = replicas.is_some_and(|replicas| self.placement(&replicas) != Placement::Elsewhere);
+        if is_here && self.state.contains_key(&key) {
+            self.once_here.insert(key);
         }
     }
 
-    /// Forgets the open transaction. To be called before records that do not follow the last one.
-    pub fn abort_transaction(&mut self) {
-        self.transaction = None;
+    fn lack(&self, dir: &Directory) -> Option<Lack> {
+        let (placement, leader_epoch) = match self.state[&dir.key] {
+            Known::Nothing => return (!self.deleted.contains(&dir.key)).then_some(Lack::Topic),
+            _ if self.compares_only_topics => return None,
+            Known::Topic => return Some(Lack::Partition),
+            Known::Partition { placement, leader_epoch } => (placement, leader_epoch),
+        };
+
+        // A broker gets each leader epoch from the metadata.
+        let is_newer = dir.last_epoch > Some(leader_epoch);
+        match placement {
+            Placement::OnlyHere => is_newer.then_some(Lack::EpochOfOnlyReplica),
+            Placement::AlsoHere => is_newer.then_some(Lack::Epoch),
+            Placement::Elsewhere => Some(if is_newer { Lack::Replica } else { Lack::MoveBack }),
+        }
     }
 
-    /// Adds what earlier records have shown of the same partitions.
-    pub fn add_earlier(&mut self, earlier: &UnknownPartitions) {
-        self.compares_only_topics |= earlier.compares_only_topics;
-        self.partitions.retain(|key, (outcome, _)| {
-            let Some((before, _)) = earlier.partitions.get(key) else { return false };
-            *outcome = in_sequence(*before, *outcome);
-            true
+    fn placement(&self, replicas: &Array<'_, i32>) -> Placement {
+        if self.node.is_some_and(|node| !replicas.iter().any(|id| id == node.0)) {
+            Placement::Elsewhere
+        } else if replicas.len() == 1 {
+            Placement::OnlyHere
+        } else {
+            Placement::AlsoHere
+        }
+    }
+
+    fn apply_change(&mut self, change: &PartitionChangeRecord<'_>) {
+        let key = (change.topic_id, change.partition_id);
+        let moved = change.replicas.map(|replicas| self.placement(&replicas));
+
+        self.update(key..=key, |known| match known {
+            Known::Partition { placement, leader_epoch } => Known::Partition {
+                placement: moved.unwrap_or(placement),
+                leader_epoch: leader_epoch.wrapping_add(i32::from(change.leader != LEADER_UNCHANGED)),
+            },
+            other => other,
         });
-    }
-
-    fn assign(&mut self, key: Key, mut replicas: impl Iterator<Item = i32>) {
-        let is_here = self.node.is_none_or(|node| replicas.any(|id| id == node.0));
-        self.update(key..=key, (!is_here).then_some(Lack::Replica));
     }
 
     /// Such a record may be about any topic.
     fn apply_unreadable(&mut self, api_key: i16) {
         match api_key {
-            TopicRecord::API_KEY => self.partitions.clear(),
+            TopicRecord::API_KEY => self.dirs.clear(),
             PartitionRecord::API_KEY | PartitionChangeRecord::API_KEY => self.compares_only_topics = true,
             EndTransactionRecord::API_KEY => self.end_transaction(),
             _ => {}
@@ -160,37 +205,40 @@ impl UnknownPartitions {
     }
 
     fn end_transaction(&mut self) {
-        for (key, outcome) in self.transaction.take().unwrap_or_default() {
-            self.update(key..=key, outcome);
-        }
+        self.state.extend(self.transaction.take().unwrap_or_default());
     }
 
-    fn update(&mut self, keys: RangeInclusive<Key>, later: Outcome) {
-        for (key, (outcome, _)) in self.partitions.range_mut(keys) {
-            let outcome = match &mut self.transaction {
-                Some(open) => open.entry(*key).or_insert(Some(Lack::Topic)),
-                None => outcome,
+    fn update(&mut self, keys: RangeInclusive<Key>, change: impl Fn(Known) -> Known) {
+        for (key, known) in self.state.range_mut(keys) {
+            let known = match &mut self.transaction {
+                Some(open) => open.entry(*key).or_insert(*known),
+                None => known,
             };
-            *outcome = in_sequence(*outcome, later);
+            *known = change(*known);
         }
     }
+}
+
+fn of_topic(id: Uuid) -> RangeInclusive<Key> {
+    (id, 0)..=(id, i32::MAX)
 }
 
 #[cfg(all(test, not(loom)))]
 mod tests {
     use super::*;
-    use kraftlog_codecs::metadata::{BeginTransactionRecord, RemoveTopicRecord, UnknownRecord};
+    use kraftlog_codecs::metadata::{BeginTransactionRecord, UnknownRecord};
 
     fn id() -> Uuid {
         Uuid::from_halves(1, 2)
     }
 
-    fn outcome_of(records: &[&MetadataRecord<'_>]) -> Outcome {
-        let partitions = BTreeMap::from([((id(), 0), (Some(Lack::Topic), vec![PathBuf::new()]))]);
-        let mut unknown = UnknownPartitions { partitions, ..UnknownPartitions::default() };
+    fn lack_after(records: &[&MetadataRecord<'_>]) -> Option<Lack> {
+        let dir = Directory { key: (id(), 0), path: PathBuf::new(), has_records: true, last_epoch: None };
+        let state = BTreeMap::from([(dir.key, Known::Nothing)]);
+        let mut unknown = UnknownPartitions { dirs: vec![dir], state, ..UnknownPartitions::default() };
 
         records.iter().for_each(|record| unknown.apply(record));
-        unknown.sorted().first().map(|(lack, _)| *lack)
+        unknown.finish(Offset(0)..Offset(9)).first().map(|partition| partition.lack)
     }
 
     fn unreadable(api_key: i16) -> MetadataRecord<'static> {
@@ -200,23 +248,23 @@ mod tests {
     #[test]
     fn an_unreadable_record_explains_only_what_its_type_can() {
         let topic = TopicRecord { topic_id: id(), ..Default::default() }.into();
-        assert_eq!(outcome_of(&[&topic]), Some(Lack::Partition));
-        assert_eq!(outcome_of(&[&unreadable(TopicRecord::API_KEY)]), None);
+        assert_eq!(lack_after(&[&topic]), Some(Lack::Partition));
+        assert_eq!(lack_after(&[&unreadable(TopicRecord::API_KEY)]), None);
 
         for api_key in [PartitionRecord::API_KEY, PartitionChangeRecord::API_KEY] {
-            assert_eq!(outcome_of(&[&topic, &unreadable(api_key)]), None);
-            assert_eq!(outcome_of(&[&unreadable(api_key)]), Some(Lack::Topic));
+            assert_eq!(lack_after(&[&topic, &unreadable(api_key)]), None);
+            assert_eq!(lack_after(&[&unreadable(api_key)]), Some(Lack::Topic));
         }
     }
 
     #[test]
-    fn a_deletion_in_a_transaction_counts_after_an_end_of_any_version() {
+    fn a_topic_in_a_transaction_counts_after_an_end_of_any_version() {
         let begin = BeginTransactionRecord::default().into();
-        let deletion = RemoveTopicRecord { topic_id: id(), ..Default::default() }.into();
-        assert_eq!(outcome_of(&[&begin, &deletion]), Some(Lack::Topic));
+        let topic = TopicRecord { topic_id: id(), ..Default::default() }.into();
+        assert_eq!(lack_after(&[&begin, &topic]), Some(Lack::Topic));
 
         for end in [EndTransactionRecord::default().into(), unreadable(EndTransactionRecord::API_KEY)] {
-            assert_eq!(outcome_of(&[&begin, &deletion, &end]), None);
+            assert_eq!(lack_after(&[&begin, &topic, &end]), Some(Lack::Partition));
         }
     }
 }

@@ -32,8 +32,8 @@ impl Member {
     /// This node is no [voter](Member::is_voter), or leads; or its log could not store the election. `Retry` if it campaigns already, if it
     /// has lost as a new voter, if a voter is missing in the first election, or if too many voters have lost
     /// their disks. Report that, and follow: the operator may have to act.
-    /// [`QuorumError::LostLog`] if it is the only voter, and its log directories have a partition that its log does not assign to it.
-    /// That can also be a partition that was moved to other brokers, or whose deletion the log no longer has. Only then move it away.
+    /// [`QuorumError::LostLog`] if it is the only voter, and a partition in its log directories proves that its log has lost records.
+    /// A partition whose deletion the log no longer has looks the same. Only then move it away.
     /// This check reads the log, so it can also fail as a replay does.
     ///
     /// # Cancel safety

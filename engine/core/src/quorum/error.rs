@@ -173,7 +173,11 @@ pub enum QuorumError {
     #[non_exhaustive]
     IsBroker { node: NodeId },
     #[error(
-        "this node is the only voter, and its metadata log does not assign it the partition {}; the log may have lost records, so stop the node and run `kraftlog verify` on its directory. Only if that partition was deleted, was moved to other brokers, or was left out by a restore, move its directory out of the log directories",
+        "this node is the only voter, and its metadata log lacks the assignment or the leader epoch of the partition {}\n  \
+         likely cause: the log is an older copy, or that directory is left over from a deleted topic or another cluster\n  \
+         next step: if you know that it is left over, move it out of the log directories, and keep it.\n    \
+         Otherwise stop the node, and run:\n      \
+         kraftlog verify -c CONFIG",
         partition.display()
     )]
     #[non_exhaustive]

@@ -1,19 +1,18 @@
-//! An only voter that has a partition in its log directories, although its log does not assign that partition to it.
+//! An only voter whose log does not explain a partition in its log directories.
 //!
-//! This node has lost its log, or has an older copy of it. If it led, its broker would rename that partition to `*-stray`. It may still
-//! follow a leader.
-//!
-//! The partitions of a deleted topic stay while no broker runs. They are accepted until the log start has passed the deletion. After
-//! that, they look like lost ones, and are refused. So is a partition that was moved to other brokers, or that a restore has left out.
+//! If that partition proves that the log has lost records, the node does not elect itself. It may still follow a leader. The rule is in
+//! `node/mismatch.rs`.
 
 use super::error::QuorumError;
 use super::member::Member;
 use crate::bootstrap::HistoryError;
 use crate::error::EngineError;
 use crate::log::replay::Replayed;
+use crate::node::mismatch::{RESTORE_EPOCH_DISTANCE, Standing};
 use crate::node::unknown_partitions::UnknownPartitions;
 use crate::sync::on_lane::on_lane;
-use crate::values::ids::Offset;
+use crate::values::ids::{Epoch, Offset};
+use crate::values::target::target;
 use kraftlog_codecs::metadata::MetadataRecord;
 
 impl Member {
@@ -25,28 +24,43 @@ impl Member {
         });
         let mut unknown = found.await?.unwrap_or_default();
 
-        // The newest snapshot and the log have each last assignment, but a deletion may be older than that snapshot.
-        for from in [None, Some(self.log().start_offset())] {
-            if unknown.missing_topics() > 0 {
-                self.explain_by_log(&mut unknown, from).await?;
-            }
+        if !unknown.is_empty() {
+            self.visit_records(None, |record| unknown.apply(record)).await?;
+        }
+        if !unknown.is_empty() {
+            self.visit_records(Some(self.ends().start), |record| unknown.apply_history(record)).await?;
         }
 
-        match unknown.sorted().first() {
-            Some((_, partition)) => Err(QuorumError::LostLog { partition: partition.to_path_buf() }.into()),
-            None => Ok(()),
+        let (ends, standing) = (self.ends(), self.standing());
+        let unknown = unknown.finish(ends.start..ends.end);
+        if let Some(proof) = unknown.iter().find(|partition| partition.refuses(standing)) {
+            return Err(QuorumError::LostLog { partition: proof.path.clone() }.into());
+        }
+        if let Some(first) = unknown.first() {
+            tracing::warn!(target: target!(), first = %first.path.display(), count = unknown.len(), "the metadata log does not explain some partitions; a crash can cause this, but if the log is an older copy, stop the node and run `kraftlog verify`");
+        }
+        Ok(())
+    }
+
+    fn standing(&self) -> Standing {
+        let last = self.log().last_epoch().0;
+        let before = self.log().end_offset_for_epoch(Epoch(last.saturating_sub(1))).epoch.0;
+
+        if last.saturating_sub(before) >= RESTORE_EPOCH_DISTANCE {
+            Standing::Restored
+        } else {
+            Standing::Leads
         }
     }
 
     /// Reads from this offset, or from the newest snapshot, to the end of the log.
-    async fn explain_by_log(
+    async fn visit_records(
         &self,
-        unknown: &mut UnknownPartitions,
         from: Option<Offset>,
+        mut visit: impl FnMut(&MetadataRecord<'_>),
     ) -> Result<(), EngineError> {
         // After a restart, the node does not know yet which records are committed.
         let mut replay = self.log().replay(from).with_uncommitted();
-        unknown.abort_transaction();
 
         loop {
             let batch = match replay.next().await? {
@@ -58,7 +72,7 @@ impl Member {
             for record in batch.records()? {
                 let record = record?;
                 let invalid = |cause| HistoryError::BadRecord { at: Offset(record.offset), cause };
-                unknown.apply(&MetadataRecord::decode(record.payload()).map_err(invalid)?.record);
+                visit(&MetadataRecord::decode(record.payload()).map_err(invalid)?.record);
             }
         }
     }

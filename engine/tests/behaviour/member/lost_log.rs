@@ -48,6 +48,7 @@ fn an_only_voter_without_records_does_not_lead_beside_a_partition_in_use() -> Re
 fn add_partition(dir: &Path, name: &str) {
     let partition = dir.join(format!("{name}-0"));
     fs::create_dir(&partition).unwrap();
+    fs::write(partition.join("00000000000000000000.log"), "records").unwrap();
     fs::write(
         partition.join("partition.metadata"),
         format!("version: 0\ntopic_id: {}", topic(name).topic_id),

@@ -4,7 +4,8 @@ use crate::offline::finding::Finding;
 use crate::offline::kind::{Kind, Remedy, Verdict};
 use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
-use kraftlog_core::internal::{JOIN_JOURNAL, UnknownPartitions, partition_names};
+use kraftlog_core::bootstrap::BootstrapSource;
+use kraftlog_core::internal::{JOIN_JOURNAL, partition_names, partitions_in_use, read_bootstrap};
 use kraftlog_core::node::{NodeConfig, ProcessRole};
 use kraftlog_io::{Disk, EntryKind, IoError};
 use std::path::Path;
@@ -26,6 +27,12 @@ pub(super) async fn check(job: Job<'_>, report: &mut NodeReport) -> Result<(), I
     let note = Finding::new(Kind::NotChecked, &job.place.part_dir, "a metadata log", found);
     // Without the configuration, this may be a directory that has only the partitions of topics. A broker only keeps a copy of the log.
     let config = job.place.config.as_ref().filter(|config| config.has_role(ProcessRole::Controller));
+    if config.is_some() && !has_partitions && lacks_files_of_format(job, report).await {
+        let found = "neither records nor a checkpoint, although the controller is formatted";
+        let cause = Some("this folder was removed, or its volume is not mounted");
+        report.add(Finding { cause, ..Finding::new(Kind::LogMissing, note.path, note.expected, found) });
+        return Ok(());
+    }
     let Some(config) = config.filter(|_| has_partitions && !job.options.live) else {
         let has_joined = job.disk.stat(&job.place.home.join(JOIN_JOURNAL)).await?.is_some();
         report.add(note.as_note(if has_joined {
@@ -47,6 +54,13 @@ pub(super) async fn check(job: Job<'_>, report: &mut NodeReport) -> Result<(), I
     Ok(())
 }
 
+/// The format of a controller writes a zero checkpoint or `bootstrap.checkpoint`.
+async fn lacks_files_of_format(job: Job<'_>, report: &NodeReport) -> bool {
+    let bootstrap = read_bootstrap(job.disk, &job.place.home).await;
+    report.map.snapshots.is_empty()
+        && bootstrap.is_ok_and(|found| matches!(found.source(), BootstrapSource::Default))
+}
+
 fn has_others(config: &NodeConfig, report: &NodeReport) -> bool {
     [report.voters.len(), config.static_voters().len(), config.bootstrap_servers().len()]
         .iter()
@@ -61,7 +75,7 @@ async fn is_alone_with_partitions(job: Job<'_>, report: &NodeReport) -> bool {
     };
 
     job.place.config.as_ref().is_some_and(is_alone)
-        && UnknownPartitions::in_dirs(job.disk, &report.compared_dirs, None).await.missing_topics() > 0
+        && !partitions_in_use(job.disk, &report.compared_dirs).await.is_empty()
 }
 
 /// True if all bootstrap servers are addresses of this node.

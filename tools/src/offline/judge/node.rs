@@ -15,7 +15,7 @@ use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::names::Name;
 use kraftlog_codecs::quorum::QuorumState;
 use kraftlog_core::inspect::LogFiles;
-use kraftlog_core::internal::{Inspected, UnknownPartitions, check_static_voters};
+use kraftlog_core::internal::{Inspected, check_static_voters};
 use kraftlog_core::node::NodeConfig;
 use kraftlog_core::{Epoch, ErrorKind, LogConfig, Offset, OpenError, SnapshotId, VoterSet};
 use kraftlog_io::disk::BoxFuture;
@@ -183,7 +183,7 @@ async fn check_log(
         offer_start_at_snapshot(&log, report);
     }
     // Only now is it known which damage can hide records.
-    check_partitions(&log.records.unknown_partitions, report);
+    check_partitions(job.disk, report).await?;
     Ok(Details {
         unusable: None,
         cannot_continue,
@@ -205,20 +205,19 @@ async fn read_files(
     found: &LogFiles,
     report: &mut NodeReport,
 ) -> Result<(Log, Snapshots), IoError> {
-    let partitions = UnknownPartitions::in_dirs(job.disk, &report.compared_dirs, report.node_id).await;
-    let of_snapshots = Records::new(report, partitions.clone());
+    let of_snapshots = Records::new(report);
     let read_snapshots = || snapshots::read_all(job, found, of_snapshots.clone());
     let both = job.options.two_threads.then(|| {
         thread::scope(|scope| {
             // Without threads, the caller reads one after the other.
             let snapshots = spawn(scope, read_snapshots)?;
-            let log = spawn(scope, || segments::read(job, found, partitions.clone(), report))?;
+            let log = spawn(scope, || segments::read(job, found, report))?;
             Some((join(log), join(snapshots)))
         })
     });
     Ok(match both.flatten() {
         Some((log, snapshots)) => (log?, snapshots?),
-        None => (segments::read(job, found, partitions.clone(), report).await?, read_snapshots().await?),
+        None => (segments::read(job, found, report).await?, read_snapshots().await?),
     })
 }
 
@@ -252,6 +251,7 @@ fn summarize(
         bytes,
     });
     report.voted_epoch = found.vote().map(|vote| Epoch(vote.leader_epoch));
+    report.is_from_kraftlog = found.current_state().is_some();
     report.is_replaced = replacement.is_some();
     let starts = if replacement.is_some() { Vec::new() } else { log.starts.clone() };
     let of_records = log.batches_end.max(newest.map(|id| id.end_offset));

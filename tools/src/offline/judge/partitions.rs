@@ -1,22 +1,30 @@
 //! The partitions in the log directories of a node. Each one proves that the metadata log had assigned it to this node.
 //!
 //! For example, `orders-0` exists, but neither the log nor a snapshot has a topic with its id. On an only voter, that is `LostRecords`. The open of a
-//! log does not look at partitions, so it does not find a loss that no other file shows.
+//! log does not look at partitions, so it does not find a loss that no other file shows. The engine's `Mismatch` decides what is only a note.
 
 use super::identity::Ids;
+use crate::offline::chain::Chain;
 use crate::offline::finding::Finding;
 use crate::offline::kind::{Kind, Remedy};
 use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
 use kraftlog_codecs::names::META_PROPERTIES;
-use kraftlog_core::Offset;
-use kraftlog_core::internal::{Lack, UnknownPartitions};
+use kraftlog_core::NodeId;
+use kraftlog_core::internal::{Lack, Standing, UnknownPartition, UnknownPartitions};
+use kraftlog_io::{Disk, IoError};
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 const NAMES_MAX: usize = 10;
 
-const AFTER_RESTORE: &str = "the restored log does not assign these partitions to this node, and a start renames them to *-stray. To keep them in the cluster, restore again with surveys and with the newest copy, which a broker may have. To start without them, move their directories out of the log directories, and keep them";
-const MAY_HAVE_MOVED: &str = "the log may be an older copy, and a start renames these partitions to *-stray. First stop another broker that was running when this node stopped, and run `kraftlog verify -c CONFIG DIR` with the configuration of this node and the metadata directory of that broker. If it fails, follow its advice. Only if it says that this broker confirms the end of the log, and if these partitions were moved to other brokers, move their directories out of the log directories, and keep them. Otherwise stop all brokers, and restore with surveys";
+const FOR_SUSPICION: &str = "none, unless you have put an older log here. Then first compare it with the newest other copy:\n  \
+    kraftlog verify -c CONFIG DIR";
+const FOR_LATER_EPOCH: &str = "do not start the node. Restore it with the metadata directory of another broker:\n  \
+    kraftlog restore -c CONFIG --from DIR\n\
+    If no newer log exists, stop all brokers, and restore with surveys";
+const AFTER_RESTORE: &str = "to keep these partitions, restore again with surveys and with the newest copy.\n\
+    To start without them, move their directories out of the log directories, and keep them";
 
 /// Leaves out a disk of another node or cluster. Beside a running node, partitions come and go, so none is compared.
 pub(super) async fn compared_dirs(job: Job<'_>, report: &NodeReport) -> Vec<PathBuf> {
@@ -38,96 +46,120 @@ fn differ<T: PartialEq>(one: Option<T>, other: Option<T>) -> bool {
     one.zip(other).is_some_and(|(one, other)| one != other)
 }
 
-/// `log` is the report of the log that lacks these partitions.
-pub(crate) fn lost_partitions(unknown: &UnknownPartitions, log: &NodeReport) -> Option<Finding> {
-    finding(unknown, log, first_names)
-}
-
-fn finding(
-    unknown: &UnknownPartitions,
-    log: &NodeReport,
-    list: fn(&[(Lack, &Path)]) -> String,
-) -> Option<Finding> {
-    let all = unknown.sorted();
-    let (_, path) = all.first()?;
-    let (without_topic, others) = all.split_at(all.partition_point(|(lack, _)| *lack == Lack::Topic));
-    let not_assigned = format!("does not assign to this node: {}", list(others));
-
-    let (expected, found) = if without_topic.is_empty() {
-        ("a record that assigns the partition", format!("a log that {not_assigned}"))
-    } else {
-        let (count, names) = (unknown.missing_topics(), list(without_topic));
-        let more = if others.is_empty() { String::new() } else { format!(", which also {not_assigned}") };
-        ("the topic of the partition", format!("a log without {count} such topic(s) for {names}{more}"))
-    };
-    let expected = format!("{expected} {}", path.display());
-
-    // A repair takes records from a copy only up to an offset that a file names. A hint is enough: the repair then verifies its result.
-    let remedy = if log.reached.is_some() { Remedy::Copy } else { Remedy::Restore };
-    Some(Finding { remedy, ..Finding::new(Kind::LostRecords, &log.part_dir, expected, found) })
-}
-
-fn first_names(partitions: &[(Lack, &Path)]) -> String {
-    let first = partitions.iter().take(NAMES_MAX);
-    let names = first.map(|(lack, path)| (*lack, Path::new(path.file_name().unwrap_or_default())));
-    let names = all_paths(&Vec::from_iter(names));
-
-    match partitions.len().saturating_sub(NAMES_MAX) {
-        0 => names,
-        more => format!("{names}, and {more} more"),
-    }
-}
-
-/// A note needs all of them, because its advice is to move them.
-fn all_paths(partitions: &[(Lack, &Path)]) -> String {
-    let paths = partitions.iter().map(|(lack, path)| {
-        let place = if *lack >= Lack::Replica { " (on other brokers)" } else { "" };
-        format!("{}{place}", path.display())
-    });
-
-    Vec::from_iter(paths).join(", ")
-}
-
 /// Reports the unknown partitions of an only voter, or of a voter that was just restored. Any other node can be ahead of its log, and gets
 /// the rest from the leader.
-pub(super) fn check_partitions(unknown: &UnknownPartitions, report: &mut NodeReport) {
-    report.has_unknown_partitions = unknown.lacks().next().is_some();
-
+pub(super) async fn check_partitions(disk: &dyn Disk, report: &mut NodeReport) -> Result<(), IoError> {
     // A record of an unknown type may create a topic. A level of a feature does not.
     let may_hide_records =
         |finding: &Finding| finding.kind == Kind::UnknownRecordType || !finding.is_left_by_repair();
     let is_explained =
         report.findings.iter().any(|finding| finding.forbids_start() && may_hide_records(finding));
-    let is_restored_voter = report.history.ends_with_restore() && report.is_voter() == Some(true);
-    if !(report.is_only_voter() || is_restored_voter) || is_explained {
-        return;
+    let is_restored = report.history.ends_with_restore() && report.is_voter() == Some(true);
+    if !(report.is_only_voter() || is_restored) || is_explained {
+        return Ok(());
     }
 
-    report.add_all(match advice_of_note(unknown, report) {
-        Some(advice) => finding(unknown, report, all_paths).map(|finding| finding.as_note(advice)),
-        None => lost_partitions(unknown, report),
+    let unknown = unknown_partitions(disk, report, &report.compared_dirs, report.node_id).await?;
+    let standing = if is_restored { Standing::Restored } else { Standing::Leads };
+    for finding in partition_findings(&unknown, report, standing) {
+        // The restored log is the one that the operator has asked for.
+        report.add(if is_restored && !finding.is_note() { finding.as_note(AFTER_RESTORE) } else { finding });
+    }
+    Ok(())
+}
+
+/// The partitions of `node` in `dirs` that this log does not explain.
+pub(crate) async fn unknown_partitions(
+    disk: &dyn Disk,
+    log: &NodeReport,
+    dirs: &[PathBuf],
+    node: Option<NodeId>,
+) -> Result<Vec<UnknownPartition>, IoError> {
+    let mut unknown = UnknownPartitions::in_dirs(disk, dirs, node).await;
+
+    if !unknown.is_empty() {
+        Chain::newest(disk, log).await?.records(disk, |_, record| unknown.apply(&record)).await?;
+    }
+    if !unknown.is_empty() {
+        Chain::new(None, log.kept_runs()).records(disk, |_, record| unknown.apply_history(&record)).await?;
+    }
+
+    let whole = log.log.as_ref().filter(|_| !log.is_replaced && log.map.gaps.is_empty());
+    Ok(unknown.finish(whole.map_or(log.history.end, |log| log.start)..log.history.end))
+}
+
+/// One finding for the directories that a start sets aside, and one for later leader epochs. Each is a note, unless it refuses.
+pub(crate) fn partition_findings(
+    unknown: &[UnknownPartition],
+    log: &NodeReport,
+    standing: Standing,
+) -> Vec<Finding> {
+    let groups = unknown.chunk_by(|one, next| (one.lack < Lack::Epoch) == (next.lack < Lack::Epoch));
+    groups.map(|group| finding(group, log, standing)).collect()
+}
+
+fn finding(all: &[UnknownPartition], log: &NodeReport, standing: Standing) -> Finding {
+    let proof = all.iter().find(|partition| partition.refuses(standing));
+    let first = proof.unwrap_or(&all[0]);
+
+    let expected = match first.lack {
+        Lack::Everything | Lack::Topic => "the topic of the partition",
+        Lack::Partition | Lack::Replica | Lack::MoveBack => "a record that assigns the partition",
+        Lack::Epoch | Lack::EpochOfOnlyReplica => "the last epoch in the leader-epoch-checkpoint of",
+    };
+    let cause = match first.lack {
+        Lack::Epoch => {
+            "the log is older than these partitions, which can lose records or stop their replication"
+        }
+        Lack::EpochOfOnlyReplica => {
+            "the log is older than the last start of the broker. These partitions keep their records"
+        }
+        Lack::MoveBack => {
+            "the node stopped during a move to other brokers, or the log lacks a move back. A start renames these directories to *-stray"
+        }
+        _ => {
+            "the log is an older copy, or these directories are left over from a deleted topic or another cluster. A start renames them to *-stray"
+        }
+    };
+    let remedy = match first.lack {
+        Lack::Epoch => Remedy::Operator(FOR_LATER_EPOCH),
+        _ if standing == Standing::Restored => Remedy::Operator(AFTER_RESTORE),
+        // A repair takes records from a copy only up to an offset that a file names. A hint is enough: the repair then verifies its result.
+        _ if log.reached.is_some() => Remedy::Copy,
+        _ => Remedy::Restore,
+    };
+
+    let expected = format!("{expected} {}", first.path.display());
+    let lost = Finding::new(Kind::LostRecords, &log.part_dir, expected, found(all, standing));
+    let lost = Finding { cause: Some(cause), remedy, ..lost };
+    if proof.is_some() { lost } else { lost.as_note(FOR_SUSPICION) }
+}
+
+fn found(all: &[UnknownPartition], standing: Standing) -> String {
+    let (without_topic, others) = all.split_at(all.partition_point(|one| one.lack <= Lack::Topic));
+    let not_assigned = format!("does not assign to this node: {}", list(others, standing));
+
+    if all[0].lack >= Lack::Epoch {
+        format!("a log that lacks it, for {} partition(s)", all.len())
+    } else if without_topic.is_empty() {
+        format!("a log that {not_assigned}")
+    } else {
+        let count = HashSet::<_>::from_iter(without_topic.iter().map(|one| one.topic_id)).len();
+        let more = if others.is_empty() { String::new() } else { format!(", which also {not_assigned}") };
+        format!("a log without {count} such topic(s) for {}{more}", list(without_topic, standing))
+    }
+}
+
+/// After a restore, the operator needs all paths, to move them.
+fn list(partitions: &[UnknownPartition], standing: Standing) -> String {
+    let is_whole = standing == Standing::Restored;
+    let shown = partitions.iter().take(if is_whole { usize::MAX } else { NAMES_MAX }).map(|one| {
+        let name = one.path.file_name().filter(|_| !is_whole).map_or(one.path.as_path(), Path::new);
+        name.display().to_string()
     });
-}
 
-/// The advice if the loss is only a note: a restore has accepted it, or each of the partitions may have been moved to other brokers.
-fn advice_of_note(unknown: &UnknownPartitions, report: &NodeReport) -> Option<&'static str> {
-    if report.history.ends_with_restore() {
-        return Some(AFTER_RESTORE);
-    }
-
-    // Replicas are moved away from a disk that has failed. Their directories are still on it when it comes back.
-    let has_all_records =
-        !report.is_replaced && report.log.as_ref().is_some_and(|log| log.start == Offset::ZERO);
-    let may_have_moved = |lack| lack == Lack::MoveBack || (lack == Lack::Replica && !has_all_records);
-    unknown.lacks().all(may_have_moved).then_some(MAY_HAVE_MOVED)
-}
-
-/// The note for partitions that were either moved away, or whose move to this node the log has lost.
-pub(crate) fn doubtful_move(report: &NodeReport) -> Option<&Finding> {
-    report.notes.iter().find(|note| note.remedy == Remedy::Advice(MAY_HAVE_MOVED))
-}
-
-/// True for both notes. The files may be sound, but a start loses the partitions that the note names.
-pub(crate) fn is_note_of_partitions(note: &Finding) -> bool {
-    matches!(note.remedy, Remedy::Advice(AFTER_RESTORE | MAY_HAVE_MOVED))
+    let mut names = Vec::from_iter(shown);
+    let more = partitions.len() - names.len();
+    names.extend((more > 0).then(|| format!("and {more} more")));
+    names.join(", ")
 }

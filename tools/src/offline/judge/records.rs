@@ -12,7 +12,7 @@ use kraftlog_codecs::features::{METADATA_VERSION, replaces_metadata_version};
 use kraftlog_codecs::metadata::{Framed, MetadataRecord, PartitionRecord};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::control::{ControlError, KRAFT_VERSION_MAX};
-use kraftlog_core::internal::{UnknownPartitions, check_kraft_version, refuse_migration};
+use kraftlog_core::internal::{check_kraft_version, refuse_migration};
 use kraftlog_core::{NodeId, Offset, OpenError, VoterSet};
 use std::path::{Path, PathBuf};
 
@@ -56,7 +56,6 @@ pub(super) struct Records {
     /// The first registration of a broker in the version of a Kafka before 3.3.
     old_registration: Option<Located<()>>,
     in_transaction: bool,
-    pub(super) unknown_partitions: UnknownPartitions,
     /// The first batch with a record that cannot be decoded.
     pub(super) undecodable: Option<Located<DecodeError>>,
     /// Why recovery refuses the first control record of a newer release.
@@ -64,13 +63,8 @@ pub(super) struct Records {
 }
 
 impl Records {
-    pub(super) fn new(report: &NodeReport, unknown_partitions: UnknownPartitions) -> Records {
-        Records {
-            cluster_id: report.cluster_id.clone(),
-            node_id: report.node_id,
-            unknown_partitions,
-            ..Records::default()
-        }
+    pub(super) fn new(report: &NodeReport) -> Records {
+        Records { cluster_id: report.cluster_id.clone(), node_id: report.node_id, ..Records::default() }
     }
 
     /// Returns true if the batch has a leader change.
@@ -97,7 +91,6 @@ impl Records {
     /// Adds what the snapshots have shown to what the log has.
     pub(super) fn add_snapshots(&mut self, other: Records) {
         self.kraft_version = self.kraft_version.max(other.kraft_version);
-        self.unknown_partitions.add_earlier(&other.unknown_partitions);
         self.is_bootstrapped |= other.is_bootstrapped;
         self.has_metadata_version |= other.has_metadata_version;
         self.old_registration = self.old_registration.take().or(other.old_registration);
@@ -188,9 +181,8 @@ impl Records {
         self.has_data |= source.snapshot.is_none();
         for record in batch.records()? {
             let record = record?;
-            // Most records are such partitions, and no other check needs their fields.
-            if let Some(partition) = PartitionRecord::decode_in_sync(record.payload()) {
-                self.unknown_partitions.apply_partition(&partition);
+            // Most records are such partitions, and no check needs their fields.
+            if PartitionRecord::decode_in_sync(record.payload()).is_some() {
                 continue;
             }
             match &MetadataRecord::decode(record.payload()) {
@@ -207,7 +199,6 @@ impl Records {
     #[inline]
     fn check_record(&mut self, source: Source<'_>, offset: i64, framed: &Framed<'_>) {
         let record = &framed.record;
-        self.unknown_partitions.apply(record);
         if let Some(unknown) = Unknown::of_record(record) {
             self.add_unknown(source, offset, &unknown);
         }

@@ -16,7 +16,6 @@ use kraftlog_core::inspect::{
     BadIndex, DAMAGED_PLACES_MAX, DamagedPlace, FoundSegment, LogExtent, LogFiles, ReadOptions,
     SegmentVisitor, SegmentsRead, Tail, read_segments,
 };
-use kraftlog_core::internal::UnknownPartitions;
 use kraftlog_core::{Epoch, Offset, OpenError};
 use kraftlog_io::IoError;
 use std::collections::HashSet;
@@ -76,16 +75,11 @@ impl Log {
     }
 }
 
-pub(crate) async fn read(
-    job: Job<'_>,
-    found: &LogFiles,
-    partitions: UnknownPartitions,
-    report: &mut NodeReport,
-) -> Result<Log, IoError> {
+pub(crate) async fn read(job: Job<'_>, found: &LogFiles, report: &mut NodeReport) -> Result<Log, IoError> {
     let mut pass = Pass {
         job,
         found,
-        records: Records::new(report, partitions),
+        records: Records::new(report),
         report,
         epochs: EpochCheck::new(&job.place.part_dir, found),
         doubted: HashSet::new(),

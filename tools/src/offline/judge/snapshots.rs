@@ -44,8 +44,6 @@ pub(super) async fn read_all(job: Job<'_>, found: &LogFiles, records: Records) -
             next = batch.header().next_offset();
         })
         .await?;
-        // A snapshot that ends inside a transaction must not hide the records of the next one.
-        records.unknown_partitions.abort_transaction();
         let mut findings = std::mem::take(&mut records.findings);
         findings.extend(content.as_ref().err().map(|fault| damaged(path, fault)).or(misplaced));
         if content.is_ok() && findings.iter().all(Finding::is_not_understood) {
