@@ -135,13 +135,9 @@ const CASES: &[Case] = &[
     case(&["kraftlog restore", "--join"], "")
         .before("restore_other_voter")
         .after("kraftlog shell var/lib/kafka ls /image/topics/byName/orders"),
-    case(&["kraftlog restore", "--discard-old", "--yes"], "")
+    case(&["kraftlog restore", "--discard-old"], "")
         .before("rm $LOG/*142.log; restore -c server.properties --from copy; ls -d $LOG/kraftlog.*/")
         .after("! ls -d $LOG/kraftlog.*/"),
-    case(&["kraftlog restore", "--discard-old"], "no controller has led")
-        .before("rm $LOG/*142.log; restore -c server.properties --from copy")
-        .codes(&[5])
-        .after("ls -d $LOG/kraftlog.*/"),
     case(&["kraftlog restore", "--older-copy"], "--yes").before("rm $LOG/*142.log"),
     case(&["kraftlog restore", "--at 174"], "up to 3 records").before("survey"),
     case(&["kraftlog restore", "--undelete"], "6 topics (last, orders, payments").before("delete_payments; survey"),

@@ -189,7 +189,9 @@ impl Pair {
         let is_truncated = match relation {
             Relation::DifferentHistories(at) => self.replaces_committed(both[older], at),
             Relation::Diverged(at)
-                if self.difference.is_some() && !both[older].history.is_restored_from(at) =>
+                if self.difference.is_some()
+                    && !both[older].history.is_restored_from(at)
+                    && truncation::has_changes(disk, both[older], at).await? =>
             {
                 elections[self.nodes[0]].contains(disk, at).await?
                     || elections[self.nodes[1]].contains(disk, at).await?

@@ -10,7 +10,6 @@ use super::load::Load;
 use super::progress::{Progress, Task};
 use super::state_files::StateFiles;
 use kraftlog_codecs::batch::Batch;
-use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_core::snapshot::{SnapshotFault, inspect};
 use kraftlog_core::{Epoch, EpochEnd, Offset, SnapshotId};
 use kraftlog_image::{Image, ReplayError, Replayer};
@@ -57,8 +56,6 @@ pub struct State {
     pub cluster_id: Option<String>,
     /// The offsets of the batch, if the point is inside one. Such a state can have only a part of a request.
     pub split_batch: Option<Range<Offset>>,
-    /// True if that batch adds or removes an ACL.
-    pub(crate) split_batch_has_acls: bool,
 }
 
 /// Why there is no state.
@@ -184,7 +181,6 @@ fn build<'a>(
             segment: PathBuf::new(),
             staged_epoch: i32::MIN,
             split_batch: None,
-            split_batch_has_acls: false,
         };
         log.read(load, &chain).await.map_err(|error| match error {
             StateError::Missing { path, offsets, .. } => {
@@ -211,7 +207,6 @@ fn build<'a>(
             doubts,
             cluster_id,
             split_batch: log.split_batch,
-            split_batch_has_acls: log.split_batch_has_acls,
         })
     })
 }
@@ -275,7 +270,6 @@ struct Log {
     /// The epoch of the last staged batch that ends outside a transaction.
     staged_epoch: i32,
     split_batch: Option<Range<Offset>>,
-    split_batch_has_acls: bool,
 }
 
 impl Log {
@@ -340,7 +334,6 @@ impl Log {
         }
         if self.end_offset() < header.next_offset() {
             self.split_batch = Some(Offset(header.base_offset)..Offset(header.next_offset()));
-            self.split_batch_has_acls = changes_acls(batch);
         }
         let applied = self.replayer.stage_batch_before(batch, self.end_offset());
         if self.replayer.open_transaction().is_none() {
@@ -348,13 +341,4 @@ impl Log {
         }
         applied.map_err(|source| StateError::Replay { path: path.to_path_buf(), source })
     }
-}
-
-fn changes_acls(batch: &Batch<'_>) -> bool {
-    batch.records().into_iter().flatten().map_while(Result::ok).any(|record| {
-        matches!(
-            MetadataRecord::decode(record.payload()).map(|framed| framed.record),
-            Ok(MetadataRecord::AccessControlEntry(_) | MetadataRecord::RemoveAccessControlEntry(_))
-        )
-    })
 }

@@ -56,6 +56,26 @@ async fn self_elections(disk: &dyn Disk, log: &NodeReport) -> Result<Vec<Offset>
     Ok(offsets)
 }
 
+/// False if `older` has only NoOp records from `at` on. An idle leader writes two in a second, so a power cut often takes some.
+pub(super) async fn has_changes(disk: &dyn Disk, older: &NodeReport, at: Offset) -> Result<bool, IoError> {
+    let is_no_op = |value: &[u8]| {
+        MetadataRecord::decode(value).is_ok_and(|framed| matches!(framed.record, MetadataRecord::NoOp(_)))
+    };
+    let mut walk = Walk::new(disk, older.map.runs(), &|_| {}).await?;
+    walk.skip_to(at.0).await?;
+
+    let mut end = at;
+    while let Some((batch, _)) = walk.current() {
+        let records = batch.records().ok().filter(|_| batch.header().base_offset == end.0);
+        if !records.is_some_and(|mut all| all.all(|one| one.is_ok_and(|one| is_no_op(one.payload())))) {
+            return Ok(true);
+        }
+        end = Offset(batch.header().next_offset());
+        walk.advance().await?;
+    }
+    Ok(end < older.history.end)
+}
+
 /// True if the replaced records of `older` create a topic that has a partition on one of the two nodes. A broker applies only committed
 /// records. A new partition of an older topic proves nothing, because the next leader can create the same one again.
 pub(super) async fn of_topic_in_use(

@@ -291,14 +291,12 @@ pub enum RestoreError {
         cause: Box<crate::offline::StateError>,
     },
     #[error(
-        "the point is inside the creation of the topic {}, which can then lack its configs and lose records to retention; use --at {} for the state before that batch, or --at {} for the state after it",
+        "the point is inside the creation of the topic {}, which then lacks configs, and can lose records to retention; use --at {} for the state before that batch, or --at {} for the state after it",
         Quoted(topic), batch.start - 1, batch.end - 1
     )]
     PointInsideCreation { topic: String, batch: Range<Offset> },
-    #[error(
-        "the point may be inside a change of ACLs, because its state may grant access that neither end of its batch grants; use --at {} for the state before that batch, and repeat the good changes that kraftlog history shows in it, or use --at {} for the state after it",
-        batch.start - 1, batch.end - 1
-    )]
+    /// No restore returns this. Such a point gets [`PointInsideBatch`](super::RestoreWarning::PointInsideBatch).
+    #[error("the point may be inside a change of ACLs, in the batch that begins at offset {}", batch.start)]
     PointInsideAclChange { batch: Range<Offset> },
     #[error(
         "the restored state cannot be written as a snapshot: {cause}; name another copy or another point"

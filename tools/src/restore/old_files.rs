@@ -3,7 +3,7 @@
 use super::copy::read_directory;
 use super::dirs::{RestoreDirs, is_interrupted};
 use super::error::RestoreError;
-use super::reach::{ends_with_restore, fit_epoch, may_end_after};
+use super::reach::may_end_after;
 use crate::offline::history::EPOCH_DISTANCE;
 use crate::offline::{NodeReport, relation};
 use crate::plan_id::PlanId;
@@ -20,6 +20,7 @@ pub(super) const OLD_DIR: &str = "kraftlog.old-";
 #[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the variants")]
 pub enum OldFilesRisk {
+    /// [`old_files_risk`] does not return this, because it shows no loss.
     #[error("no controller has led the restored log in {} yet", dir.display())]
     #[non_exhaustive]
     NotLed { dir: PathBuf },
@@ -60,7 +61,7 @@ pub async fn old_files_id(disk: &dyn Disk, dir: &Path) -> Result<Option<PlanId>,
     Ok((!folders.is_empty()).then(|| PlanId::of(&folders)))
 }
 
-/// `None` if nothing is lost with the old files: a controller has led the restored log, and that has all their records. The node may be running.
+/// `None` if nothing is lost with the old files: the restored log is sound, and has all their records. The node may be running.
 ///
 /// # Errors
 /// Those of the disk; [`RestoreError::Interrupted`]; [`RestoreError::BadFitFile`].
@@ -74,9 +75,6 @@ pub async fn old_files_risk(disk: &dyn Disk, dir: &Path) -> Result<Option<OldFil
     let restored = read_directory(disk, dir).await?.report;
     if restored.log.is_none() || restored.doubts().any(|doubt| doubt.forbids_start()) {
         return Ok(Some(OldFilesRisk::Unsound { dir: dir.to_path_buf() }));
-    }
-    if ends_with_restore(&restored, fit_epoch(disk, dir).await?) {
-        return Ok(Some(OldFilesRisk::NotLed { dir: dir.to_path_buf() }));
     }
 
     for old in all_old {

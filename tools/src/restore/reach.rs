@@ -25,6 +25,6 @@ pub(super) async fn ends_with_fit(disk: &dyn Disk, log: &NodeReport) -> bool {
 }
 
 /// A log that was restored to an earlier point, or rebuilt, has no older epoch that shows its restore.
-pub(super) async fn fit_epoch(disk: &dyn Disk, dir: &Path) -> Result<Option<Epoch>, RestoreError> {
+async fn fit_epoch(disk: &dyn Disk, dir: &Path) -> Result<Option<Epoch>, RestoreError> {
     Ok(super::summary::FitSummary::read(disk, dir).await?.map(|fit| Epoch(fit.epoch)))
 }

@@ -8,7 +8,7 @@ use super::error::RestoreError;
 use super::fit::{Doubt, Fit};
 use super::request::RestoreRequest;
 use super::source::Rebuild;
-use super::split_batch::{refuse_half_changed_access, refuse_half_created_topic};
+use super::split_batch::refuse_half_created_topic;
 use crate::offline::{Point, State, state_at};
 use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
@@ -31,16 +31,13 @@ pub(super) async fn at(
     point: Point,
 ) -> Result<(LogCopy, Image, Option<Range<Offset>>), RestoreError> {
     let state = state_at(disk, &copy.path, point, &|_| {}).await;
-    let State { image, split_batch, split_batch_has_acls, .. } = state
+    let State { image, split_batch, .. } = state
         .map_err(|cause| RestoreError::NoSuchPoint { dir: copy.path.clone(), cause: Box::new(cause) })?;
     let at = image.provenance();
     // The image ends before an open transaction, so it may have no record of that batch.
     let split_batch = split_batch.filter(|batch| batch.start < Offset(at.end_offset));
     if let Some(batch) = &split_batch {
         refuse_half_created_topic(disk, &copy.path, &image, batch).await?;
-        if split_batch_has_acls {
-            refuse_half_changed_access(disk, &copy.path, &image, batch).await?;
-        }
     }
 
     let endpoints = |listeners: &BTreeMap<String, Listener>| {

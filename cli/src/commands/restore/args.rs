@@ -116,8 +116,8 @@ pub(crate) struct RestoreArgs {
     #[arg(long, hide_short_help = true, value_name = "FILE", value_parser = ValueParser::path_buf(), help_heading = AFTERWARDS)]
     #[arg(conflicts_with_all = ["from", "older_copy", "cluster_id", "quorum", "join", "yes", "discard_old"])]
     compare_ends: Option<PathBuf>,
-    /// Delete the old files that a restore has kept. It needs --yes only if they may be the only good copy: no controller has led the
-    /// restored log, or the restored log may lack some of their records. The node may be running.
+    /// Delete the old files that a restore has kept. It needs --yes only if they may be the only good copy: the restored log is
+    /// damaged, or may lack some of their records. The node may be running.
     #[arg(long, hide_short_help = true, conflicts_with_all = ["from", "older_copy", "cluster_id", "quorum", "join"], help_heading = AFTERWARDS)]
     discard_old: bool,
     #[command(flatten)]

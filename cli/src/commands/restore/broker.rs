@@ -3,7 +3,7 @@
 use super::failure::failure;
 use super::node::Node;
 use crate::base::exit::{Exit, Failure};
-use crate::base::output::Output;
+use crate::base::output::{Output, say};
 use crate::base::progress::with_bar;
 use crate::base::quoting::{program, quote_absolute};
 use crate::options::plan;
@@ -40,6 +40,7 @@ pub(super) fn join(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
     let made = with_bar(|bar| rt::block_on(BrokerJoin::make(&*node.disk, &node.config, restored, bar)));
     let join = made.map_err(|error| failure(&error))?;
     refuse_other_plan(node, &join)?;
+    warn_of_torn(&join);
     if node.args.yes {
         execute(node, &join)?;
     }
@@ -121,6 +122,15 @@ pub(super) fn is_stuck(node: &Node) -> bool {
 
 pub(super) fn undo_command(node: &Node) -> String {
     format!("{} restore -c {} --join --undo --yes", program(), quote_absolute(&node.args.config))
+}
+
+pub(super) fn warn_of_torn(join: &BrokerJoin) {
+    if !join.torn_replicas().is_empty() {
+        let replicas = counted(join.torn_replicas(), "replica");
+        say(format_args!(
+            "warning: a transaction is open before the torn end of {replicas}, as a crash can leave it. If the plan said `Nothing ends`, aborted records can be read: start no broker, survey all brokers with this release, and restore again"
+        ));
+    }
 }
 
 fn restored_log(node: &Node) -> Result<&Path, Failure> {

@@ -101,11 +101,9 @@ impl<'a> Report<'a> {
         })
     }
 
-    /// Prints which copy is used, what comes back, what does not, and what can be better, if the choice is not final. Of a plan that was
-    /// read, it prints only the warnings.
+    /// Prints which copy is used, what comes back, what does not, and what can be better, if the choice is not final.
     pub(crate) fn print_choice(&self, is_final: bool, out: &mut Output) -> Result<(), Failure> {
         match self.plan.fit() {
-            _ if is_final && self.has_plan_id() => {}
             Some(fit) => self.print_fit(fit.report(), out)?,
             None => self.print_copy(out)?,
         }
@@ -120,11 +118,6 @@ impl<'a> Report<'a> {
             out.line("")?;
         }
         Ok(())
-    }
-
-    /// The operator has then read this plan.
-    fn has_plan_id(&self) -> bool {
-        self.args.plan.id.is_some()
     }
 
     fn print_fit(&self, fit: &FitReport, out: &mut Output) -> Result<(), Failure> {
@@ -345,34 +338,11 @@ impl<'a> Report<'a> {
 
     /// Prints the steps: all of them, or those after the restore. The warning about a leader comes last, where it stays on the screen.
     pub(crate) fn print_steps(&self, is_done: bool, out: &mut Output) -> Result<(), Failure> {
-        if is_done && self.has_plan_id() {
-            self.print_new_steps(out)?;
-        } else {
-            print_steps(self.survey_step(false).as_slice(), is_done, out)?;
-            print_steps(&self.steps, is_done, out)?;
-        }
+        print_steps(self.survey_step(false).as_slice(), is_done, out)?;
+        print_steps(&self.steps, is_done, out)?;
         print_wrapped("Warning: ", &self.leader_warning(is_done), out)?;
         out.line(format_args!("         {}", self.about.leader_command()))?;
         out.line("")
-    }
-
-    /// After the restore: the steps of which its plan has shown only the titles.
-    fn print_new_steps(&self, out: &mut Output) -> Result<(), Failure> {
-        let (later, known): (Vec<Step>, Vec<Step>) = self
-            .steps
-            .iter()
-            .filter(|step| !step.is_done_after_restore)
-            .cloned()
-            .partition(|step| step.is_later);
-
-        if let (Some(first), Some(last)) = (known.first(), known.last()) {
-            out.line(format_args!(
-                "The steps {} to {} of the plan come first. To see them again, repeat this command.",
-                first.number, last.number
-            ))?;
-            out.line("")?;
-        }
-        print_steps(&later, true, out)
     }
 
     /// The complete report for programs.

@@ -42,6 +42,7 @@ pub(super) fn join(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
     for warning in warnings.chain(first_ones(plan.doubts().iter().map(fact))) {
         say(format_args!("warning: {warning}"));
     }
+    plan.broker_join().into_iter().for_each(broker::warn_of_torn);
     for line in plan.broker_join().into_iter().flat_map(broker::lines) {
         out.line(format_args!("As a broker: {line}"))?;
     }

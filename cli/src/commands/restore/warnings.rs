@@ -66,7 +66,7 @@ pub(super) fn sentence(warning: &RestoreWarning, address: &str) -> String {
             costs_of_unknown_changes("there")
         ),
         RestoreWarning::PointInsideBatch { batch, .. } => format!(
-            "The point is inside the batch from offset {} to {last}, and the log does not mark where a request ends. Check with kraftlog history that no change after the point belongs to one before it. Otherwise a topic can lack a config or an ACL: use --at {before} for the state before the batch, or --at {last} for the state after it.",
+            "The point is inside the batch from offset {} to {last}, and the log does not mark where a request ends. Check with kraftlog history that no change after the point belongs to one before it. Otherwise a topic can lack a config, or half of a change of ACLs can grant access: use --at {before} for the state before the batch, or --at {last} for the state after it.",
             batch.start,
             before = batch.start - 1,
             last = batch.end - 1

@@ -6,8 +6,6 @@ use crate::base::exit::{Failure, io_failure};
 use crate::options::source::Purpose;
 use crate::views::state::load::load;
 use kraftlog_image::Image;
-use kraftlog_io::PortableDisk;
-use kraftlog_io::rt::block_on;
 use kraftlog_replica::revert::{Revert, Subject};
 use kraftlog_tools::offline::State;
 use kraftlog_tools::restore::settings_script::{Ending, ScriptError, SettingsScript};
@@ -57,11 +55,6 @@ impl Goal {
                 .map(Some)
                 .map_err(|error| failure::of_script(&error, args)),
         }
-    }
-
-    pub(super) fn may_be_of_other_restore(&self, live: &Image, args: &RevertArgs) -> bool {
-        let Goal::Script(script) = self else { return false };
-        !block_on(script.is_proven_of_last_restore(&*PortableDisk::new(), &args.source, live))
     }
 
     /// True for a script of 0.1.2.

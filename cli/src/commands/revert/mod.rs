@@ -31,6 +31,7 @@ use kraftlog_io::{PortableDisk, rt};
 use kraftlog_replica::revert::{Outcome, Plan, Revert, Standing, Subject, live_state};
 use kraftlog_replica::{ConnectionConfig, Notice, ObserverConfig};
 use kraftlog_tools::PlanId;
+use kraftlog_tools::restore::settings_script::SettingsScript;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use summary::{Summary, print_states, print_undo};
@@ -77,8 +78,8 @@ fn revert(
     let command = Command::same(args, revert.earlier);
 
     let mut plan = revert.plan(&cluster.image);
-    if goal.may_be_of_other_restore(&cluster.image, args) {
-        require_read_plan(args, &command)?;
+    if let Goal::Script(script) = goal {
+        check_restore(script, &cluster.image, args, &command)?;
     }
 
     let present_id = plan_id(&revert, &plan, &cluster.copy.dir())?;
@@ -197,8 +198,17 @@ fn plan_id(revert: &Revert<'_>, plan: &Plan, copy: &Path) -> Result<PlanId, Fail
     id.map_err(|error| Failure::of(Exit::IO, "IoError", &error).with(["nothing was changed".to_owned()]))
 }
 
-/// For a script that may be of another restore: only the operator can know that its values are the right ones.
-fn require_read_plan(args: &RevertArgs, command: &Command) -> Result<(), Failure> {
+/// If a script may be of another restore, only the operator can know that its values are the right ones.
+fn check_restore(
+    script: &SettingsScript,
+    live: &Image,
+    args: &RevertArgs,
+    command: &Command,
+) -> Result<(), Failure> {
+    if rt::block_on(script.is_proven_of_last_restore(&*PortableDisk::new(), &args.source, live)) {
+        return Ok(());
+    }
+
     let doubt = format!(
         "nothing proves that {} is of the last restore, so it may be of an abandoned one, whose retentions can be too short",
         printable(&args.source.to_string_lossy())
@@ -206,14 +216,14 @@ fn require_read_plan(args: &RevertArgs, command: &Command) -> Result<(), Failure
 
     match (args.yes, args.plan.id) {
         (true, Some(_)) => Ok(()),
-        (true, None) => {
+        (true, None) if !script.is_likely_of_last_restore(live) => {
             let next = [
                 "nothing was changed; check each value in this plan, and run the command that it prints:",
                 command.to_plan(),
             ];
             Err(Failure::new(Exit::REFUSED, "OtherRestore", doubt).with(next.map(str::to_owned)))
         }
-        (false, _) => {
+        _ => {
             say(format_args!("warning: {doubt}; check each value in this plan"));
             Ok(())
         }

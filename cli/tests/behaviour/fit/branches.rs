@@ -115,7 +115,19 @@ fn assert_keeps_later_retention(cluster: &Stopped) {
 
 #[test]
 fn a_retention_that_was_set_on_a_truncated_log_is_not_shortened() {
-    assert_keeps_later_retention(&truncated_and_continued(ONLY_VOTER));
+    let cluster = truncated_and_continued(ONLY_VOTER);
+    Branch::cut(&cluster, "backup", END).set("orders", "max.message.bytes", Some("100"));
+    assert_keeps_later_retention(&cluster);
+}
+
+/// After a power cut of an idle voter, its log and a backup were in conflict.
+#[test]
+fn an_only_voter_that_has_lost_only_no_ops_has_the_newest_log() {
+    let cluster = truncated_and_continued(ONLY_VOTER);
+
+    succeeded(cluster.run("verify 1 backup"));
+    succeeded(cluster.run("restore -c 1.properties --from backup"));
+    assert_eq!(setting(&cluster.restore("--older-copy backup"), "audit", "retention.ms"), "-1");
 }
 
 #[test]

@@ -200,6 +200,16 @@ fn a_point_inside_the_creation_of_a_topic_is_refused_and_both_named_offsets_have
     }
 }
 
+#[test]
+fn a_point_after_the_configs_of_a_new_topic_gives_it_the_partitions_on_the_disks() {
+    let [inside, after] = ["--at 56", "--at 57"].map(|at| Stopped::new("").restore(at));
+
+    assert!(inside["warnings"].to_string().contains("inside the batch"), "{inside:#}");
+    for key in ["earlierSettings", "ends"] {
+        assert_eq!(topic(&inside, "payments")[key], topic(&after, "payments")[key]);
+    }
+}
+
 /// Kafka can put several requests into one batch, so such a point can be right.
 #[test]
 fn another_point_inside_a_batch_is_restored_with_a_warning_that_names_both_ends() {

@@ -33,15 +33,13 @@ fn refusal(cluster: &Cluster, more: &[&str], text: &str) -> Ran {
     ran
 }
 
-/// An operator ran it to see a plan, and it deleted the old log.
+/// A script that ran it directly after the restore was refused.
 #[test]
-fn old_files_go_without_yes_only_after_a_controller_has_led() {
+fn old_files_go_without_yes_if_the_restored_log_has_all_their_records() {
     for surveys in [&[][..], &["--from", "11.json", "12.json", "13.json"]] {
         let cluster = survivor();
         succeeded(cluster.place.run(&[&["restore", "-c", "F", "--yes"], surveys].concat()));
-        refusal(&cluster, &[], "no controller has led");
 
-        cluster.elect();
         discard(&cluster, &[]).expect(0, "Deleted");
         assert!(!cluster.place.path(OLD).exists());
     }
@@ -52,7 +50,7 @@ fn an_old_log_with_records_of_its_own_goes_only_with_the_printed_command() {
     for options in ["--older-copy older", "--at 5", "--rebuild --release-version 4.1"] {
         let cluster = survivor();
         succeeded(cluster.run(&format!("{options} --yes")));
-        refusal(&cluster, &[], "no controller has led");
+        refusal(&cluster, &[], "may have records");
 
         cluster.elect();
         let refused = refusal(&cluster, &[], "may have records that the restored log lacks");
@@ -88,11 +86,11 @@ fn a_damaged_old_log_goes_if_the_restored_copy_was_as_new() {
 #[test]
 fn the_command_for_the_old_files_of_one_restore_does_not_delete_those_of_the_next() {
     let cluster = survivor();
-    succeeded(cluster.run("--yes"));
+    succeeded(cluster.run("--older-copy older --yes"));
     refusal(&cluster, &["--plan", "0123456789ab", "--yes"], "would no longer do");
-    let refused = refusal(&cluster, &[], "no controller has led");
+    let refused = refusal(&cluster, &[], "may have records");
 
-    succeeded(cluster.run("--drop-expired --yes"));
+    succeeded(cluster.run("--older-copy older --drop-expired --yes"));
     cluster.place.shell(refused.err.lines().last().unwrap()).expect(5, "would no longer do");
     assert!(cluster.place.path(OLD).exists());
 }

@@ -209,8 +209,8 @@ fn one_refusal_has_all_questions_with_their_facts_and_one_command_answers_them()
     );
 
     let done = succeeded(cluster.0.shell(plan.lines().last().unwrap()));
-    assert!(plan.contains("Comes back:") && !done.contains("Comes back:"), "{done}");
-    assert!(plan.contains("Save the restored log") && !done.contains("Save the restored log"), "{done}");
+    assert!(plan.contains("Comes back:") && done.contains("Comes back:"), "{done}");
+    assert!(plan.contains("Save the restored log") && done.contains("Save the restored log"), "{done}");
     assert!(
         flat(&done).contains("You have chosen an abort for producer 1004")
             && done.contains("--end-suspension"),

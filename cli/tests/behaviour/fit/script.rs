@@ -100,14 +100,20 @@ fn without_kraftlog_another_cluster_or_restore_is_refused_and_the_advice_leads_o
     assert_eq!(with_quorum(&cluster, OTHER_ID, 0, BY_BROKERS).expect(5, "check the address").out, "");
     assert_eq!(with_quorum(&cluster, ID, -1, BY_BROKERS).expect(5, "comes from another restore").out, "");
 
-    // An abandoned restore had an epoch just below that of the cluster, and its node never ran.
-    let refused = with_quorum(&cluster, ID, 1, BY_BROKERS).expect(5, "nothing in");
+    // An abandoned restore had an epoch below that of the cluster, and its node never ran.
+    let refused = with_quorum(&cluster, ID, 100, BY_BROKERS).expect(5, "nothing in");
     assert_eq!(refused.out, "");
 
     let advice = refused.err.split_once(", put ").unwrap().1.split(' ').next().unwrap();
     let confirmed = format!("{advice} {BY_BROKERS}");
-    with_quorum(&cluster, ID, 2, &confirmed).expect(5, "nothing in");
-    assert_eq!(succeeded(with_quorum(&cluster, ID, 1, &confirmed)).lines().count(), 2);
+    with_quorum(&cluster, ID, 101, &confirmed).expect(5, "nothing in");
+    assert_eq!(succeeded(with_quorum(&cluster, ID, 100, &confirmed)).lines().count(), 2);
+}
+
+#[test]
+fn without_kraftlog_and_without_the_log_a_close_epoch_gives_a_warning() {
+    let ran = with_quorum(&restored(), ID, 99, &format!("rm -r d1; {BY_BROKERS}"));
+    assert_eq!(ran.expect(0, "warning: only its epoch").out.lines().count(), 2);
 }
 
 #[test]
@@ -119,7 +125,7 @@ fn without_kraftlog_a_copy_counts_only_while_its_own_restore_is_in_the_directory
     cluster.restore("");
 
     // The epochs are random. With this one, the cluster may have come from the restore of the script.
-    cluster.place.write("script", abandoned.replace(&first_epoch, &epoch_field(&cluster, -1)));
+    cluster.place.write("script", abandoned.replace(&first_epoch, &epoch_field(&cluster, -100)));
     assert_eq!(with_kafka_tools(&cluster, BY_BROKERS).expect(5, "nothing in").out, "");
 
     // The old script has the edits of the operator, who copies it over the new one.
@@ -135,26 +141,24 @@ fn without_kraftlog_a_copy_counts_only_while_its_own_restore_is_in_the_directory
 /// Such a script has only its epoch, which an abandoned restore may share.
 #[cfg(all(feature = "observe", feature = "backup"))]
 #[test]
-fn a_script_of_0_1_2_needs_a_plan_unless_it_is_beside_the_log_of_a_node_in_the_present_epoch() {
+fn a_script_of_0_1_2_without_a_proof_needs_a_plan_only_if_its_epoch_is_not_close() {
     let place = crate::earlier_versions::unpacked("44077b0-markers-restored");
-    succeeded(place.shell(&format!("cp -a d1 abandoned; cp {SCRIPT} script")));
+    succeeded(place.shell(&format!("cp {SCRIPT} script")));
     let _leader = crate::observe::quorum::resume(&place, "d1");
     let end = |script| place.run(&["revert", script, "--end-suspension", "-c", "F", "--yes"]);
 
-    end("abandoned/__cluster_metadata-0/kraftlog.settings.sh").expect(5, "nothing proves that");
     let epoch = kraftlog_tools::restore::settings_script::SettingsScript::parse(&place.read("script"))
         .unwrap()
         .epoch
         .unwrap();
     let earlier = String::from_utf8(place.read("script"))
         .unwrap()
-        .replace(&format!(":{epoch}}}"), &format!(":{}}}", epoch - 1));
+        .replace(&format!(":{epoch}}}"), &format!(":{}}}", epoch - 100));
     place.write("d1/__cluster_metadata-0/earlier", earlier);
-    end("d1/__cluster_metadata-0/earlier").expect(5, "nothing proves that");
-    let refused = end("script").expect(5, "nothing proves that");
+    let refused = end("d1/__cluster_metadata-0/earlier").expect(5, "nothing proves that");
+    place.shell(refused.err.lines().last().unwrap()).expect(0, "check each value");
 
-    let plan = place.shell(refused.err.lines().last().unwrap()).expect(0, "check each value");
-    place.shell(plan.out.lines().last().unwrap()).expect(0, "0 not done");
+    end("script").expect(0, "warning: nothing proves that").expect(0, "0 not done");
 }
 
 /// An operator removes a topic with `grep -vw NAME`, and a topic may have a name such as `status`.
@@ -164,7 +168,7 @@ fn no_check_is_passed_because_a_line_of_the_code_is_missing() {
     let without_each_line =
         "for n in $(seq $(wc -l <script)); do sed ${n}d script >edited; sh edited --bootstrap-server b; done";
 
-    for (cluster_id, elections) in [(OTHER_ID, 0), (ID, 1), (ID, -1)] {
+    for (cluster_id, elections) in [(OTHER_ID, 0), (ID, 100), (ID, -1)] {
         with_quorum(&cluster, cluster_id, elections, without_each_line);
         assert!(!cluster.place.path("changes").exists(), "{cluster_id} {elections}");
     }
@@ -190,7 +194,7 @@ fn a_confirmation_accepts_no_impossible_epoch_if_the_line_of_that_check_is_missi
         assert!(!cluster.place.path("changes").exists(), "{elections}");
     }
 
-    assert_eq!(succeeded(run_confirmed(1)).lines().count(), 2);
+    assert_eq!(succeeded(run_confirmed(100)).lines().count(), 2);
 }
 
 /// The script of that release called `kafka-configs.sh` for each line, without any check, if kraftlog had no access.

@@ -516,7 +516,7 @@ fn no_plan_of_an_earlier_release_leaves_a_transaction_open() {
 }
 
 #[test]
-fn a_plan_of_an_earlier_release_leaves_no_transaction_open_in_a_replica_under_its_own_name() {
+fn a_plan_of_an_earlier_release_warns_of_a_torn_replica_under_its_own_name() {
     let mut story = Story::new(2);
     story.begin("pay", true);
     story.end("pay", false, false);
@@ -535,7 +535,7 @@ fn a_plan_of_an_earlier_release_leaves_no_transaction_open_in_a_replica_under_it
         (1.into(), serde_json::json!([]), serde_json::json!([]));
     plan.as_object_mut().unwrap().remove("endsTornReplicas").unwrap();
     cluster.place.write(path, plan.to_string());
-    cluster.join(11, "--from d1 --yes").expect(5, "pay-0 of broker 11 has an open transaction");
+    cluster.join(11, "--from d1 --yes").expect(0, "open before the torn end of 1 replica (pay-0)");
 
     succeeded(cluster.place.shell("mv d1 abandoned"));
     cluster.rescue("");

@@ -92,23 +92,30 @@ impl Instructions {
         }
     }
 
-    /// A replica that the broker will use with an open transaction for which this plan has no marker.
+    /// A replica that comes back with an open transaction for which this plan has no marker.
     pub(super) fn left_open<'a>(&self, now: &'a Survey) -> Option<&'a Replica> {
-        if self.ends_torn_replicas {
-            let mut unseen = now.replicas().filter(|replica| self.unseen_leaders.contains(&*replica.name));
-            return unseen
-                .find(|replica| replica.transactions.as_ref().is_some_and(|all| !all.open.is_empty()));
-        }
+        let has_open =
+            |replica: &&Replica| replica.transactions.as_ref().is_some_and(|all| !all.open.is_empty());
+        let unseen = now.replicas().filter(|replica| self.unseen_leaders.contains(&*replica.name));
 
-        now.directories.iter().enumerate().find_map(|(directory, dir)| {
-            let is_used =
-                |replica: &Replica| match self.tasks_in(directory).find(|task| task.name == *replica.name) {
-                    Some(task) => task.action != ReplicaAction::MoveAway,
-                    None => !replica.is_set_aside(),
-                };
+        unseen.chain(self.torn(now).filter(|replica| replica.is_set_aside())).find(has_open)
+    }
+
+    /// The replicas that the broker will use with a torn end and an open transaction, if this plan has no markers for such replicas.
+    pub(super) fn torn<'a>(&self, now: &'a Survey) -> impl Iterator<Item = &'a Replica> {
+        let directories = now.directories.iter().enumerate().filter(|_| !self.ends_torn_replicas);
+
+        directories.flat_map(move |(directory, dir)| {
+            let is_used = move |replica: &Replica| match self
+                .tasks_in(directory)
+                .find(|task| task.name == *replica.name)
+            {
+                Some(task) => task.action != ReplicaAction::MoveAway,
+                None => !replica.is_set_aside(),
+            };
             let is_torn =
                 |replica: &Replica| replica.transactions.as_ref().is_some_and(|all| all.has_torn_end);
-            dir.replicas.iter().find(|replica| is_torn(replica) && is_used(replica))
+            dir.replicas.iter().filter(move |replica| is_torn(replica) && is_used(replica))
         })
     }
 

@@ -58,6 +58,7 @@ pub struct BrokerJoin {
     journal: Journal,
     state: JoinState,
     plan: Option<PlanId>,
+    torn: Vec<String>,
 }
 
 /// How far a [`BrokerJoin`] has come.
@@ -184,7 +185,8 @@ impl BrokerJoin {
             (false, true) => JoinState::Done,
             (false, false) => return Ok(None),
         };
-        Ok(Some(BrokerJoin { config: config.clone(), plan: journal.instructions.plan, journal, state }))
+        let plan = journal.instructions.plan;
+        Ok(Some(BrokerJoin { config: config.clone(), plan, journal, state, torn: Vec::new() }))
     }
 
     pub(crate) async fn of(
@@ -235,6 +237,7 @@ impl BrokerJoin {
         Ok(BrokerJoin {
             config: config.clone(),
             plan: instructions.plan,
+            torn: instructions.torn(&now).map(|replica| replica.name.to_string()).collect(),
             journal: Journal::new(instructions, moves_log),
             state: JoinState::Needed,
         })
@@ -330,6 +333,12 @@ impl BrokerJoin {
             self.config.log_dirs().get(id.directory).is_some_and(|dir| dir == self.config.metadata_dir())
         };
         self.journal.instructions.new_directory_ids.iter().find(is_home).map(|id| id.new)
+    }
+
+    /// The replicas with a torn end whose open transactions a plan of 0.1.1 or 0.1.2 leaves to their coordinators. That is right after a
+    /// crash, but not if a replica has lost a marker, so warn of them. Empty unless the join is [`JoinState::Needed`].
+    pub fn torn_replicas(&self) -> &[String] {
+        &self.torn
     }
 
     /// What happens to the directories.

@@ -6,7 +6,8 @@
 //! - The script is beside the log of its restore, and that node is in the present epoch of the cluster. This is for a script of 0.1.2, which
 //!   has no producer id. The script makes the same check where it needs the tools of Kafka, because none of them shows that id.
 //!
-//! Without a proof, an operator must check the lines.
+//! Without a proof, a script whose epoch is close to that of the cluster counts with a warning. For any other, an operator must check the
+//! lines first, because a warning would come after a short retention has deleted records.
 
 use super::super::copy::voted_epoch;
 use super::super::summary::FitSummary;
@@ -22,6 +23,8 @@ const PRODUCER_ID_BLOCK: i64 = 1000;
 const PRODUCERS_MAX: i64 = 1_000_000_000;
 /// With more new producers, their number proves too little.
 const PRODUCERS_OF_PROOF_MAX: i64 = 10_000_000;
+/// The epochs of two restores of one copy are this close in one of a thousand cases.
+pub(super) const CLOSE_EPOCHS: i32 = 100;
 
 impl SettingsScript {
     /// The header with which a script counts for the cluster with the state `live`, whichever restore has written it. It is for an
@@ -51,6 +54,12 @@ impl SettingsScript {
             matches!(FitSummary::read(disk, dir).await, Ok(Some(fit)) if fit.epoch == epoch);
         is_beside_its_log
             && voted_epoch(disk, dir).await.is_ok_and(|voted| voted.0 == live.provenance().epoch)
+    }
+
+    /// True if the cluster with the state `live` has had only a few elections since the epoch of this script. That is no proof, so warn.
+    pub fn is_likely_of_last_restore(&self, live: &Image) -> bool {
+        self.epoch
+            .is_some_and(|epoch| (0..CLOSE_EPOCHS).contains(&live.provenance().epoch.saturating_sub(epoch)))
     }
 
     /// A script of 0.1.1 passes, because it tells nothing.

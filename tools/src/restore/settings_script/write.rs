@@ -5,6 +5,7 @@
 
 use super::super::fit::{FittedTopic, SUSPENDED_SETTINGS};
 use super::super::summary::FitSummary;
+use super::identity::CLOSE_EPOCHS;
 use super::script::{Header, LINES_END, LINES_START, is_plain};
 use crate::offline::history::EPOCH_DISTANCE;
 use std::path::Path;
@@ -84,7 +85,8 @@ is_epoch_possible() { [ "$found_epoch" -ge "$own_epoch" ] && [ "$found_epoch" -l
 has_own_fit() { grep -qs "^{\"version\":[0-9]*,\"epoch\":$own_epoch," "$log_folder/kraftlog.fit"; }
 has_found_epoch() { [ -n "$found_epoch" ] && grep -qs "\"leaderEpoch\": *${found_epoch}[^0-9]" "$log_folder/quorum-state"; }
 is_confirmed() { [ -n "$found_epoch" ] && [ "${CHECKED_IN_EPOCH:-}" = "$found_epoch" ]; }
-is_own_restore() { is_epoch_possible && { is_confirmed || { has_own_fit && has_found_epoch; }; }; }
+is_proven() { is_confirmed || { has_own_fit && has_found_epoch; }; }
+is_own_restore() { is_epoch_possible && { is_proven || [ "$found_epoch" -lt $((own_epoch + close_epochs)) ]; }; }
 stop_with() { echo "$2; nothing was changed" >&2; exit "$1"; }
 
 quorum_status=$(kafka-metadata-quorum.sh "$@" describe --status) || stop_with 1 "kafka-metadata-quorum.sh cannot check the cluster: see its message above"
@@ -96,6 +98,7 @@ is_epoch_possible || stop_with 5 "this script is of the restore with epoch $own_
 is_own_restore || stop_with 5 "nothing in $log_folder proves that this script is of the cluster's last restore, so it may be of another restore.
 Go to the node of the last restore, and run the script that it has written beside its log, as the user of that node.
 Only if this is that script, or if you have checked each line, put CHECKED_IN_EPOCH=$found_epoch before this command"
+is_proven || echo "warning: only its epoch shows that this script is of the cluster's last restore" >&2
 
 # Of two lines for one topic, the first would end the suspension, and the second would be skipped.
 named_twice=$(topic_lines | sed -n 's/^[[:space:]]*-[-]topic[ =] *\([^ ]*\).*/\1/p' | sort | uniq -d)
@@ -160,7 +163,7 @@ impl FitSummary {
         format!(
             "{INTRODUCTION}{header}\n\n\
              topic_lines() {{\n    {LINES_START}\n{lines}{LINES_END}\n}}\n\n\
-             suspended_settings='{suspended}'\nepoch_distance={EPOCH_DISTANCE}\nown_log={log}\n\
+             suspended_settings='{suspended}'\nepoch_distance={EPOCH_DISTANCE}\nclose_epochs={CLOSE_EPOCHS}\nown_log={log}\n\
              own_config={config}\nown_program={program}\n{CODE}{FALLBACK}"
         )
     }
