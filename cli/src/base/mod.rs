@@ -1,5 +1,6 @@
 //! What every part of the program stands on. It knows no command.
 
+pub(crate) mod blocking;
 pub(crate) mod clock;
 pub(crate) mod command_line;
 pub(crate) mod exit;

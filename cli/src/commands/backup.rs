@@ -1,5 +1,6 @@
 //! `backup`: writes one checked archive to each target: a store, a file, or standard output.
 
+use crate::base::blocking::Blocking;
 use crate::base::exit::{Exit, Failure};
 use crate::base::machine::machine;
 use crate::base::output::{Output, report, say};
@@ -275,8 +276,8 @@ impl Done {
 fn to_stdout(source: &Source, options: &BackupOptions) -> Result<Exit, Failure> {
     let archive = with_bar(|bar| Archive::of_source(source, options, bar)).map_err(failure)?;
     let write = || {
-        let mut stdout = File::from(io::stdout().as_fd().try_clone_to_owned()?);
-        io::copy(&mut File::open(archive.path())?, &mut stdout)?;
+        let stdout = File::from(io::stdout().as_fd().try_clone_to_owned()?);
+        io::copy(&mut File::open(archive.path())?, &mut Blocking(&stdout))?;
         if stdout.metadata()?.is_file() { stdout.sync_all() } else { Ok(()) }
     };
     write().map_err(|error: io::Error| {

@@ -4,6 +4,7 @@ use super::kind::Kind;
 use super::options::Options;
 use super::path::DumpPath;
 use super::{json, text};
+use crate::base::blocking::Blocking;
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::say;
 use std::fmt;
@@ -143,7 +144,7 @@ impl<'o> Printer<'o> {
     }
 
     fn flush(&mut self) -> Result<(), Failure> {
-        let result = self.stdout.write_all(&self.out);
+        let result = Blocking(&self.stdout).write_all(&self.out);
         self.out.clear();
         self.out.shrink_to(2 * OUTPUT_BYTES);
         self.closed |= result.is_err();
