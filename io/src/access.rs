@@ -88,3 +88,25 @@ impl Ownership {
 pub fn is_root() -> bool {
     rustix::process::getuid().is_root()
 }
+
+/// How many more files the file system of `path` can store. `None` if it has no such limit, or if that is not known.
+pub fn free_inodes(path: &Path) -> Option<u64> {
+    let found = rustix::fs::statvfs(path).ok()?;
+    (found.f_files > 0).then_some(found.f_favail)
+}
+
+/// Returns true if something is mounted at `path`, so that no rename can replace it. Only Linux tells that, since 5.8.
+pub fn is_mount_point(path: &Path) -> bool {
+    #[cfg(target_os = "linux")]
+    {
+        use rustix::fs::{AtFlags, CWD, StatxAttributes, StatxFlags, statx};
+
+        let found = statx(CWD, path, AtFlags::SYMLINK_NOFOLLOW, StatxFlags::empty());
+        found.is_ok_and(|found| found.stx_attributes.contains(StatxAttributes::MOUNT_ROOT))
+    }
+    #[cfg(not(target_os = "linux"))]
+    {
+        let _ = path;
+        false
+    }
+}

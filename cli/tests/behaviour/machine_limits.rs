@@ -3,6 +3,7 @@
 use super::restore::lost_controller;
 use super::support::{DYNAMIC, ID, Place, Ran, kraftlog};
 use std::collections::BTreeMap;
+use std::io::{Read, Write};
 use std::process::Command;
 
 /// Runs the binary after a line of the shell, such as `umask 002`. Its temporary files are in `tmp`.
@@ -172,4 +173,81 @@ fn a_volatile_overlay_is_a_finding_of_bench() {
     // Another overlay passes this check, and is then too small for a measurement.
     let other = bench_with("");
     assert!(other.err.contains("MiB are free"), "{}", other.err);
+}
+
+/// Runs `check-start` on a formatted node after these commands, whose mounts end with it. `None` if they are not possible here.
+fn check_start_after_mounts(commands: &str) -> Option<Ran> {
+    let place = Place::new(super::support::STATIC);
+    succeeded(place.format(&[]));
+
+    let mut shell = Command::new("sh");
+    shell.args(["-c", "exec unshare -rm sh \"$@\"", "sh"]);
+    let ran =
+        run_in(shell, &place, &format!("{commands} && echo mounted"), "check-start -c F --for kraftlog");
+    if !ran.out.contains("mounted\n") {
+        kraftlog_not_run::not_run!("nothing can be mounted: {}", ran.err);
+        return None;
+    }
+    Some(ran)
+}
+
+/// The check said "would start", and the start failed with "No space left on device".
+#[test]
+fn a_disk_without_a_free_inode_is_full() {
+    for (inodes, then, code, text) in [
+        (30, "true", 1, "only 0 free inodes"),
+        (30, "rm d1/other-*", 0, "free inodes"),
+        // This means that there is no limit.
+        (0, "true", 0, "would start"),
+    ] {
+        let commands = format!(
+            "mv d1 saved && mkdir d1 && mount -t tmpfs -o nr_inodes={inodes},size=1g none d1 && cp -r saved/. d1 && \
+             (touch $(seq -f d1/other-%g 30) 2>&-; {then})"
+        );
+        let Some(ran) = check_start_after_mounts(&commands) else { return };
+        ran.expect(code, text);
+    }
+}
+
+/// The check said "would start", and the start failed with "Device or resource busy".
+#[test]
+fn a_mounted_identity_stops_only_a_start_that_must_replace_it() {
+    let without_id = "sed -i /directory.id/d d1/meta.properties";
+    let mount = "mount --bind d1/meta.properties d1/meta.properties";
+
+    for (commands, code, text) in [
+        (format!("{without_id} && {mount}"), 1, "mount its directory instead"),
+        (format!("{without_id} && mount --bind d1 d1"), 0, "would start"),
+        (mount.to_owned(), 0, "would start"),
+    ] {
+        let Some(ran) = check_start_after_mounts(&commands) else { return };
+        ran.expect(code, text);
+    }
+}
+
+/// `dump` ended with "Resource temporarily unavailable" under a program that had made its pipe non-blocking.
+#[test]
+fn a_full_pipe_that_does_not_block_gets_all_output() {
+    let place = Place::empty();
+    place.unpack(super::restore::BROKER, "node");
+
+    let mut commands = vec![&["dump", "node"][..]];
+    if cfg!(feature = "backup") {
+        commands.push(&["backup", "node", "--to", "-"]);
+    }
+    for args in commands {
+        let (mut reader, mut writer) = std::io::pipe().unwrap();
+        rustix::io::ioctl_fionbio(&writer, true).unwrap();
+        let filler: usize = std::iter::from_fn(|| writer.write(&[0; 4096]).ok()).sum();
+
+        let mut waiting = place.command(args).stdout(writer).spawn().unwrap();
+        // Meanwhile, the first one reaches its output.
+        let expected = place.command(args).output().unwrap().stdout;
+        std::thread::sleep(std::time::Duration::from_millis(200));
+
+        let mut bytes = Vec::new();
+        reader.read_to_end(&mut bytes).unwrap();
+        assert!(waiting.wait().unwrap().success(), "{args:?}");
+        assert!(bytes[filler..] == expected, "{args:?}");
+    }
 }

@@ -4,16 +4,19 @@
 
 use super::cause::Cause;
 use super::finding::{Effect, Finding};
+use crate::offline::{self, Kind, Remedy};
 use kraftlog_codecs::names::{self, Name};
 use kraftlog_core::internal::STATE_FILE;
-use kraftlog_core::node::{Ensemble, LogDir, LogDirError, NodeConfig, OfflineDir, StartPlan};
-use kraftlog_io::access::{Need, is_root};
+use kraftlog_core::node::{Ensemble, LogDir, LogDirError, NodeConfig, OfflineDir, PlannedFile, StartPlan};
+use kraftlog_io::access::{Need, free_inodes, is_mount_point, is_root};
 use kraftlog_io::{DirLock, Disk, Entry, IoError, LockError, Op};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 /// A start replaces several small files and appends some batches.
 const START_BYTES_MIN: u64 = 64 << 10;
+/// Each new segment and partition needs several inodes.
+const INODES_MIN: u64 = 100;
 
 /// Finds other nodes or tools that use a directory.
 pub(super) fn locks(ensemble: &Ensemble) -> Vec<Finding> {
@@ -43,7 +46,7 @@ pub(super) async fn check_log_dirs(
             (dir.join(names::META_PROPERTIES), Need::Read),
             (dir.join(names::BOOTSTRAP_CHECKPOINT), Need::Read),
         ];
-        match denied(&needs[..2], Op::Lock) {
+        match denied(&needs[..2], Op::Lock).or_else(|| mounted_identity(file)) {
             Some(error) if file.found.is_some() && dir != config.metadata_dir() => {
                 offline.push(OfflineDir { path: dir.clone(), cause: LogDirError::Io { error } });
             }
@@ -56,7 +59,30 @@ pub(super) async fn check_log_dirs(
             let effect = if free_bytes < START_BYTES_MIN { Effect::Unsafe } else { Effect::Warning };
             findings.push(Finding::both(effect, Cause::LittleSpace { dir: dir.clone(), free_bytes }));
         }
+        findings.extend(few_inodes(existing));
     }
+}
+
+fn mounted_identity(file: &PlannedFile) -> Option<IoError> {
+    let path = file.dir.join(names::META_PROPERTIES);
+    let why = "the start must replace this file, but it is a mount point; mount its directory instead";
+
+    (file.needs_write() && is_mount_point(&path))
+        .then(|| IoError::new(Op::Write, path, std::io::Error::other(why)))
+}
+
+fn few_inodes(dir: &Path) -> Option<Finding> {
+    let free = free_inodes(dir).filter(|free| *free < INODES_MIN)?;
+    let mut finding = offline::Finding::new(
+        Kind::LittleSpace,
+        dir,
+        "room for new files",
+        format!("only {free} free inodes"),
+    );
+    finding.remedy = Remedy::Advice("remove other files from this disk, but no file of the node");
+
+    let effect = if free == 0 { Effect::Unsafe } else { Effect::Warning };
+    Some(Finding::both(effect, Cause::Judged(Box::new(finding))))
 }
 
 /// Returns the first file of a partition that this process may not use. Kafka opens all segments and indexes for writing.
