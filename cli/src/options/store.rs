@@ -85,9 +85,22 @@ pub(crate) fn failure(error: BackupError) -> Failure {
         _ => (Exit::USAGE, "UsageError", None),
     };
 
-    let sentence = printable(&chain(&error));
+    // These texts come from a server or from the engine, and end with their own steps.
+    let text = chain(&error);
+    let rows = match error {
+        BackupError::Request { .. } => {
+            text.rsplit_once("; ").map_or(vec![&*text], |(fact, step)| vec![fact, step])
+        }
+        BackupError::Unusable { .. } | BackupError::Incomplete { .. } => {
+            text.lines().flat_map(|line| line.trim().split("; ")).collect()
+        }
+        _ => vec![&*text],
+    };
+    let mut rows = rows.into_iter().map(printable);
+    let sentence = rows.next().unwrap_or_default();
+
     let is_full = io_cause(&error).is_some_and(|cause| cause.kind() == io::ErrorKind::StorageFull);
     let elsewhere = (is_full && sentence.contains(&*std::env::temp_dir().to_string_lossy()))
         .then(|| "TMPDIR names another place for temporary files".to_owned());
-    Failure::new(exit, name, sentence).with(next).with(elsewhere)
+    Failure::new(exit, name, sentence).with(rows).with(next).with(elsewhere)
 }

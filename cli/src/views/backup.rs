@@ -128,7 +128,7 @@ pub(crate) fn store_warnings(written: &Written, is_plain: bool) -> Vec<String> {
 fn stop_warning(stop: &RetentionStop) -> String {
     let why = match &stop.cause {
         StopCause::Jump(jump) => format!(
-            "{}. Most of that time does not count for --keep, so the earlier backups go only as later ones come. Check the clocks",
+            "{}. Most of that time does not count for --keep, so the earlier backups go only as later ones come.\n  Check the clocks",
             time_jump(jump)
         ),
         StopCause::Clocks { oldest_ms, newest_ms, now_ms, .. } => {
@@ -140,7 +140,7 @@ fn stop_warning(stop: &RetentionStop) -> String {
                 "the newest record is far behind the clock of this machine"
             };
             format!(
-                "{wrong}. Check the clocks of this machine and of the controllers, and whether the cluster runs"
+                "{wrong}.\n  Check the clocks of this machine and of the controllers, and whether the cluster runs"
             )
         }
         StopCause::AboveAgeMax => {

@@ -92,7 +92,7 @@ fn not_understood(report: &LineReport) -> Vec<String> {
     }
     // A finding is among the problems already.
     let text = |one: &Finding| {
-        if one.is_note() { sentence(one) } else { format!("{}: {}", one.kind.name(), one.remedy) }
+        if one.is_note() { sentence(one) } else { format!("{}{}", one.kind.name(), one.advice()) }
     };
     first_of_each_kind(&report.not_understood).into_iter().map(text).collect()
 }
@@ -122,7 +122,11 @@ impl ProblemView {
             Problem::AcceptedGap(gap) => {
                 vec![format!("accepted gap: no backup has offsets {} to {}", gap.start, gap.end - 1)]
             }
-            Problem::MixedLine(line) => [vec![mixed_line(line)], mixed_line_choices(line)].concat(),
+            Problem::MixedLine(line) => mixed_line(line)
+                .lines()
+                .map(|row| row.trim().to_owned())
+                .chain(mixed_line_choices(line))
+                .collect(),
             Problem::UnsoundOrigin(origin) => unsound_origin(origin),
             Problem::TooOld(age) => vec![why_too_old(age)],
             other => vec![other.verdict().to_string()],
@@ -158,7 +162,9 @@ pub(super) fn print_lines(store: &StoreReport, out: &mut Output) -> Result<(), F
             out.line(format_args!("  ... and {} more; --output json has all", problems.len() - SHOWN_MAX))?;
         }
         for text in not_understood {
-            print_line(out, format_args!("  not understood: {text}"))?;
+            for row in format!("not understood: {text}").lines() {
+                print_line(out, format_args!("  {row}"))?;
+            }
         }
         out.line("")?;
     }

@@ -30,7 +30,7 @@ fn message(event: ReadEvent<'_>) -> Option<String> {
             "warning: the store has {lines} lines, each with another history, and this is {line}; `kraftlog verify` lists them"
         ),
         ReadEvent::UnsureTime(jump) => format!(
-            "warning: this may not be the state that the cluster had at this time, because {}. `kraftlog history` shows the offset of \
+            "warning: this may not be the state that the cluster had at this time, because {}.\n  `kraftlog history` shows the offset of \
              each change; name an offset instead of the time",
             time_jump(&jump)
         ),

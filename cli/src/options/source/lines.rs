@@ -28,8 +28,8 @@ pub(crate) fn mixed_line(line: &MixedLine) -> String {
     let patterns = Vec::from_iter(line.clusters.iter().map(|one| format!("{}*", quote(&one.prefix))));
 
     format!(
-        "{} has backups of {} clusters, as after a copy by hand. The name of each file begins with \
-         its cluster id. Move the files of the wrong cluster out of the store: {}",
+        "{} has backups of {} clusters, as after a copy by hand. The name of each file begins with its cluster id.\n  \
+         Move the files of the wrong cluster out of the store: {}",
         quote(&line.name),
         line.clusters.len(),
         patterns.join(" or ")

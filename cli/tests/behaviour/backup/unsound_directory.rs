@@ -69,7 +69,11 @@ fn a_log_without_its_whole_state_is_refused() {
         empty_the_vote(&place);
         place.shell(&format!("cd {LOG} && {damage}")).expect(0, "");
 
-        run(&place, "backup node --to store", 5, "cannot be backed up");
+        let refusal = run(&place, "backup node --to store", 5, "cannot be backed up").err;
+        assert!(
+            refusal.lines().all(|line| line.split(' ').count() < 40 && !line.contains("\\n")),
+            "{refusal}"
+        );
     }
 }
 

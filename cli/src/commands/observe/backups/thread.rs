@@ -6,8 +6,8 @@ use super::super::health::{BackupHealth, Health};
 use super::super::printer::Events;
 use super::due::Due;
 use super::hold::{Hold, WORK_DIR};
-use crate::base::exit::Failure;
-use crate::base::quoting::quote;
+use crate::base::exit::{Failure, chain};
+use crate::base::quoting::{printable, quote};
 use crate::base::temporary_dir::TemporaryDir;
 use crate::options::store::failure;
 use crate::views::backup::{
@@ -98,11 +98,11 @@ impl StoreThread {
                     due.notice(false, true);
                     self.plan.schedule.failed(self.clock.monotonic(), uploaded);
                     self.health.send_modify(|health| health.backups[self.number].failures_in_a_row += 1);
-                    let why = [vec![failure.sentence], failure.details].concat().join("; ");
+                    let why = [vec![failure.sentence], failure.details].concat().join("\n  ");
                     problems
                         .retain(|_| missing_parent_warning(self.plan.writer.store().location()).is_none());
                     problems.push(format!(
-                        "no backup was stored in {}: {why}. The observer tries again",
+                        "no backup was stored in {}: {why}\n  The observer tries again",
                         self.store_name()
                     ));
                 }
@@ -166,7 +166,7 @@ impl StoreThread {
             &Vec::from_iter(not_understood.cloned()),
         ));
 
-        let not_removed = written.removal_error.map(|error| failure(error).sentence);
+        let not_removed = written.removal_error.map(|error| printable(&chain(&error)));
         warnings.extend(not_removed.map(|why| format!("old backups were not removed: {why}")));
         warnings
     }
