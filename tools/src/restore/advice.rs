@@ -18,7 +18,7 @@ impl RestoreError {
     /// The lines to print after the message. They name options of `kraftlog restore`, and their words may change between releases.
     pub fn advice(&self) -> Vec<String> {
         let mut lines = other_ways(self);
-        lines.extend(next_step(self).map(str::to_owned));
+        lines.extend(next_step(self).into_iter().flat_map(str::lines).map(str::to_owned));
         lines
     }
 
@@ -158,7 +158,13 @@ fn next_step(error: &RestoreError) -> Option<&'static str> {
         ),
         RestoreError::NotAController { .. } => Some("if a controller was restored with surveys, add --join"),
         RestoreError::BrokerChanged { .. } => Some(
-            "if it has joined another restore and has not started since, take that back with --join --undo --yes, and run this command again. Otherwise stop all nodes, survey all brokers, and restore again. If it has run, it may have removed the directories of a deleted topic: copy the saved ones back before its survey",
+            "if it has joined another restore and has not started since, take that back with --join --undo --yes, and run this command again\notherwise stop all nodes, survey all brokers, and restore again\nif it has run, it may have removed the directories of a deleted topic: copy the saved ones back before its survey",
+        ),
+        RestoreError::UnknownEpoch { .. } => Some(
+            "if this node has not run since the restore, move its __cluster_metadata-0 away and try again\notherwise repair it",
+        ),
+        RestoreError::TransactionLeftOpen { .. } => Some(
+            "start no broker, and take back the joins that are done with --join --undo --yes\nthen survey all brokers with this release, and restore again",
         ),
 
         // For these, the message or its cause has the next step, or another function of this file has it.
@@ -190,7 +196,6 @@ fn next_step(error: &RestoreError) -> Option<&'static str> {
         | RestoreError::AlreadyDynamic { .. }
         | RestoreError::NotRestored { .. }
         | RestoreError::LaterEpoch { .. }
-        | RestoreError::UnknownEpoch { .. }
         | RestoreError::Unsound { .. }
         | RestoreError::OtherHistory { .. }
         | RestoreError::RestoredFromOlder { .. }
@@ -213,7 +218,6 @@ fn next_step(error: &RestoreError) -> Option<&'static str> {
         | RestoreError::OtherBroker { .. }
         | RestoreError::NoOwnTasks { .. }
         | RestoreError::MarkerInTheWay { .. }
-        | RestoreError::TransactionLeftOpen { .. }
         | RestoreError::DirectoryIdNotFound { .. }
         | RestoreError::PointInsideCreation { .. }
         | RestoreError::PointInsideAclChange { .. }

@@ -226,7 +226,7 @@ pub enum RestoreError {
     )]
     LaterEpoch { dir: PathBuf, known: Epoch, restored: Epoch },
     #[error(
-        "the log in {} cannot be read and no quorum-state shows its epoch, so it may have records of the restored quorum; if this node has not run since the restore, move its __cluster_metadata-0 away and try again. Otherwise repair it",
+        "the log in {} cannot be read and no quorum-state shows its epoch, so it may have records of the restored quorum",
         dir.display()
     )]
     UnknownEpoch {
@@ -377,7 +377,7 @@ pub enum RestoreError {
     #[non_exhaustive]
     NotUnderstood { dir: PathBuf, finding: Box<Finding>, known_up_to: Option<Offset> },
     #[error(
-        "{replica} of broker {node_id} has an open transaction that this restore does not end, because an older kraftlog has made the survey or the plan; take back the joins that are done with --join --undo --yes, survey all brokers with this release, and restore again"
+        "{replica} of broker {node_id} has an open transaction that this restore does not end, because an older kraftlog has made the survey or the plan; consumers could read aborted records"
     )]
     #[non_exhaustive]
     TransactionLeftOpen { node_id: NodeId, replica: String },

@@ -128,7 +128,7 @@ pub(super) fn warn_of_torn(join: &BrokerJoin) {
     if !join.torn_replicas().is_empty() {
         let replicas = counted(join.torn_replicas(), "replica");
         say(format_args!(
-            "warning: a transaction is open before the torn end of {replicas}, as a crash can leave it. If the plan said `Nothing ends`, aborted records can be read: start no broker, survey all brokers with this release, and restore again"
+            "warning: a transaction is open before the torn end of {replicas}, as a crash can leave it\n  if the plan said `Nothing ends`, aborted records can be read: start no broker, survey all brokers with this release, and restore again"
         ));
     }
 }

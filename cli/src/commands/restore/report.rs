@@ -348,7 +348,7 @@ impl<'a> Report<'a> {
     /// The complete report for programs.
     pub(super) fn view(&self, is_done: bool) -> PlanView<'_> {
         let plan = self.plan;
-        let mut warnings = self.warnings(false);
+        let mut warnings = Vec::from_iter(self.warnings(false).iter().map(|text| text.replace('\n', " ")));
         warnings.push(format!("{} {}", self.leader_warning(is_done), self.about.leader_command()));
         let (later_steps, steps) = self.steps.iter().partition(|step| step.is_later);
 

@@ -65,8 +65,8 @@ pub(super) fn against(all: &[FittedTransaction]) -> String {
     if all.len() > EXPLAINED_MAX {
         sentences.push(format!("--output json has {} more.", all.len() - EXPLAINED_MAX));
     }
-    sentences.push("If that is the same transaction, a wrong commit shows aborted records, and a wrong abort hides committed ones. Stop a producer that has not ended its transaction before the brokers start, so that it cannot commit.".to_owned());
-    sentences.join(" ")
+    sentences.push("If that is the same transaction, a wrong commit shows aborted records, and a wrong abort hides committed ones.\nStop a producer that has not ended its transaction before the brokers start, so that it cannot commit.".to_owned());
+    sentences.join("\n")
 }
 
 fn last_here(open: &OpenTransaction, facts: &TransactionFacts) -> Option<String> {

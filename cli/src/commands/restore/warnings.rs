@@ -35,7 +35,7 @@ pub(super) fn sentence(warning: &RestoreWarning, address: &str) -> String {
             counted(partitions, "partition")
         ),
         RestoreWarning::UnseenTransactions { partitions, .. } => format!(
-            "An older kraftlog has made the survey of {}, so this plan ends no open transaction there. A broker join with this release refuses if it finds one. If producers used transactions, survey again with this release.",
+            "An older kraftlog has made the survey of {}, so this plan ends no open transaction there. A broker join with this release refuses if it finds one.\nIf producers used transactions, survey again with this release.",
             counted(partitions, "partition")
         ),
         RestoreWarning::TooFewSurveys { expected, surveyed, .. } => format!(
@@ -46,7 +46,7 @@ pub(super) fn sentence(warning: &RestoreWarning, address: &str) -> String {
             "The disks show that clients have used {feature}, which the restored cluster lacks. With --rebuild, name a later --release-version, or add --feature {feature}. Otherwise upgrade it with kafka-features.sh."
         ),
         RestoreWarning::UnguardedWithCopies { partitions, broker, bytes, .. } => format!(
-            "{} So each join copies its replicas of them, at most {} (on broker {broker}). If a disk has no room for that, restore with --skip-copies.",
+            "{} So each join copies its replicas of them, at most {} (on broker {broker}).\nIf a disk has no room for that, restore with --skip-copies.",
             unguarded(partitions),
             HumanBytes(*bytes)
         ),
@@ -66,7 +66,7 @@ pub(super) fn sentence(warning: &RestoreWarning, address: &str) -> String {
             costs_of_unknown_changes("there")
         ),
         RestoreWarning::PointInsideBatch { batch, .. } => format!(
-            "The point is inside the batch from offset {} to {last}, and the log does not mark where a request ends. Check with kraftlog history that no change after the point belongs to one before it. Otherwise a topic can lack a config, or half of a change of ACLs can grant access: use --at {before} for the state before the batch, or --at {last} for the state after it.",
+            "The point is inside the batch from offset {} to {last}, and the log does not mark where a request ends. With half of a request, a topic can lack a config, and ACLs can grant access.\nCheck with kraftlog history that no change after the point belongs to one before it.\nIf one does, use --at {before} for the state before the batch, or --at {last} for the state after it.",
             batch.start,
             before = batch.start - 1,
             last = batch.end - 1
@@ -80,7 +80,7 @@ pub(super) fn sentence(warning: &RestoreWarning, address: &str) -> String {
             nodes("controller", controllers)
         ),
         RestoreWarning::ReplacedRecords { name, from, end, is_here, .. } => format!(
-            "The records from offset {from} to {} in {name} do not come back: the chosen copy has a later epoch there. After an election, this is normal. But if a controller has truncated its log at damage, they may be committed. For example, they may have raised a retention or removed an ACL. To keep them, {}name that log directory with --older-copy.",
+            "The records from offset {from} to {} in {name} do not come back: the chosen copy has a later epoch there. After an election, this is normal.\nBut if a controller has truncated its log at damage, they may be committed. For example, they may have raised a retention or removed an ACL.\nTo keep them, {}name that log directory with --older-copy.",
             end.0 - 1,
             if *is_here { "" } else { "copy the log of that report to this machine, and " }
         ),
@@ -105,7 +105,7 @@ pub(super) fn sentence(warning: &RestoreWarning, address: &str) -> String {
 
 fn costs_of_unknown_changes(when: &str) -> String {
     format!(
-        "Users and ACLs that were deleted {when} return, and are not listed. A retention that was raised {when} is short again: correct it in {SETTINGS_SCRIPT} before you end the suspension."
+        "Users and ACLs that were deleted {when} return, and are not listed.\nA retention that was raised {when} is short again: correct it in {SETTINGS_SCRIPT} before you end the suspension."
     )
 }
 

@@ -20,7 +20,7 @@ pub(super) fn print_section(
     out.line("")
 }
 
-/// The first line begins with `head`, the others with as many spaces.
+/// The first line begins with `head`, the others with as many spaces. The line breaks of `text` stay.
 pub(super) fn print_wrapped(head: &str, text: &str, out: &mut Output) -> Result<(), Failure> {
     print_with_paths(head, text, &[], out)
 }
@@ -34,16 +34,19 @@ pub(super) fn print_with_paths(
 ) -> Result<(), Failure> {
     let mut line = head.to_owned();
 
-    for (number, word) in words(text, paths).into_iter().enumerate() {
-        if number > 0 && line.chars().count() + 1 + word.chars().count() > LINE_WIDTH {
-            out.line(&line)?;
-            line = " ".repeat(head.len());
-        } else if number > 0 {
-            line.push(' ');
+    for paragraph in text.split('\n') {
+        for (number, word) in words(paragraph, paths).into_iter().enumerate() {
+            if number > 0 && line.chars().count() + 1 + word.chars().count() > LINE_WIDTH {
+                out.line(&line)?;
+                line = " ".repeat(head.len());
+            } else if number > 0 {
+                line.push(' ');
+            }
+            line.push_str(word);
         }
-        line.push_str(word);
+        out.line(std::mem::replace(&mut line, " ".repeat(head.len())))?;
     }
-    out.line(&line)
+    Ok(())
 }
 
 /// Splits at each space that is not in one of the paths.

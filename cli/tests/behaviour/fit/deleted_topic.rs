@@ -219,6 +219,11 @@ fn another_point_inside_a_batch_is_restored_with_a_warning_that_names_both_ends(
         assert!(plan.contains(text), "{text}: {plan}");
     }
 
+    let printed = succeeded(Stopped::new("").run(&format!("restore -c 1.properties {SURVEYS} --at 570")));
+    for step in ["\n    Check with kraftlog history", "\n    If one does, use --at 565"] {
+        assert!(printed.contains(step), "{printed}");
+    }
+
     let report = Stopped::new("").restore("--at 570");
     assert!(report["warnings"].to_string().contains(WARNING), "{report:#}");
 }
@@ -269,7 +274,7 @@ fn surveys_of_0_1_1_give_a_warning_and_only_the_leader_of_an_open_transaction_do
     let done = cluster.plan("--at 422 --from old/11.json old/12.json old/13.json --yes");
     assert!(done.contains("An older kraftlog has made the survey of 1 partition (payments-0)"), "{done}");
     succeeded(join(11, "--from 1"));
-    join(13, "--from 1").expect(5, "has an open transaction").expect(5, "--join --undo --yes");
+    join(13, "--from 1").expect(5, "has an open transaction").expect(5, "--undo --yes\n  then survey");
 
     succeeded(join(11, "--undo"));
     cluster.survey();
