@@ -5,6 +5,7 @@
 mod access;
 #[allow(missing_docs, reason = "it is no part of the API")]
 mod acl_index;
+mod more_access;
 mod retention;
 mod topic_setting;
 
@@ -16,4 +17,5 @@ pub use topic_setting::{Origin, TopicSetting, broker_config_of, brokers_with_con
 #[doc(hidden)]
 pub mod internal {
     pub use super::acl_index::{AclIndex, Scope};
+    pub use super::more_access::grants_more;
 }

@@ -295,8 +295,10 @@ pub enum RestoreError {
         Quoted(topic), batch.start - 1, batch.end - 1
     )]
     PointInsideCreation { topic: String, batch: Range<Offset> },
-    /// No restore returns this. Such a point gets [`PointInsideBatch`](super::RestoreWarning::PointInsideBatch).
-    #[error("the point may be inside a change of ACLs, in the batch that begins at offset {}", batch.start)]
+    #[error(
+        "the point is inside a change of ACLs, and its state grants access that neither end of its batch grants\n  use --at {} for the state before that batch, and repeat the good changes that kraftlog history shows in it\n  or use --at {} for the state after it",
+        batch.start - 1, batch.end - 1
+    )]
     PointInsideAclChange { batch: Range<Offset> },
     #[error(
         "the restored state cannot be written as a snapshot: {cause}; name another copy or another point"

@@ -8,7 +8,7 @@ use super::error::RestoreError;
 use super::fit::{Doubt, Fit};
 use super::request::RestoreRequest;
 use super::source::Rebuild;
-use super::split_batch::refuse_half_created_topic;
+use super::split_batch::refuse_half_request;
 use crate::offline::{Point, State, state_at};
 use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
@@ -37,7 +37,7 @@ pub(super) async fn at(
     // The image ends before an open transaction, so it may have no record of that batch.
     let split_batch = split_batch.filter(|batch| batch.start < Offset(at.end_offset));
     if let Some(batch) = &split_batch {
-        refuse_half_created_topic(disk, &copy.path, &image, batch).await?;
+        refuse_half_request(disk, &copy.path, &image, batch).await?;
     }
 
     let endpoints = |listeners: &BTreeMap<String, Listener>| {

@@ -1,11 +1,11 @@
-//! A restore to a point inside a batch that changes the ACLs or the topics of a real cluster.
+//! A restore to a point inside a batch that changes the ACLs of a real cluster.
 
 use super::branches::{self, Branch};
-use super::cluster::{batch, succeeded, topic_id};
-use super::deleted_topic::{SURVEYS, Stopped};
+use super::cluster::{batch, flat, succeeded, topic_id};
+use super::deleted_topic::{SURVEYS, Stopped, id_of};
 use kraftlog_codecs::metadata::{
-    AccessControlEntryRecord, ConfigRecord, MetadataRecord, NoOpRecord, RemoveAccessControlEntryRecord,
-    TopicRecord,
+    AccessControlEntryRecord, BeginTransactionRecord, EndTransactionRecord, MetadataRecord, NoOpRecord,
+    PartitionRecord, RemoveAccessControlEntryRecord, RemoveTopicRecord, TopicRecord,
 };
 use kraftlog_image::Acl;
 use kraftlog_image::effects::AccessRequest;
@@ -36,13 +36,31 @@ pub(super) fn remove_acl(number: u8) -> MetadataRecord<'static> {
     RemoveAccessControlEntryRecord { id: topic_id(number), ..Default::default() }.into()
 }
 
-/// The log gets a batch with an ACL for `audit` at `END`, and then one with the records in `split`.
-fn with_batch(split: Vec<MetadataRecord<'static>>) -> Stopped {
+/// The log gets a batch with an ACL for `audit` at `END`, and then one with the records that `split` returns.
+fn with_batch(split: impl FnOnce(&Stopped) -> Vec<MetadataRecord<'static>>) -> Stopped {
     let cluster = Stopped::new("");
     Branch::cut(&cluster, "1", branches::END)
         .append(add_acl(1, Acl::ALLOW, "User:admin", "audit"))
-        .append_batch(split);
+        .append_batch(split(&cluster));
     cluster
+}
+
+/// The point is the first of two records. Both offsets in the message must work.
+#[track_caller]
+fn assert_refused(cluster: &Stopped, copies: &str) {
+    assert_refused_at(cluster, copies, END + 1, END + 2);
+}
+
+/// `last` is the last offset of the batch that has the point.
+#[track_caller]
+fn assert_refused_at(cluster: &Stopped, copies: &str, point: i64, last: i64) {
+    let ran = cluster.run(&format!("restore -c 1.properties {SURVEYS} {copies} --at {point}"));
+    assert!(ran.code == 5 && ran.err.contains("inside a change of ACLs"), "{}{}", ran.out, ran.err);
+
+    for at in [END, last].map(|offset| format!("--at {offset}")) {
+        assert!(ran.err.contains(&at), "{}", ran.err);
+        assert!(!cluster.plan(&format!("{SURVEYS} {copies} {at}")).contains("inside the batch"), "{at}");
+    }
 }
 
 #[track_caller]
@@ -62,25 +80,20 @@ fn guest(permission: i8) -> MetadataRecord<'static> {
     add_acl(3, permission, "User:guest", "audit")
 }
 
-fn new_config() -> MetadataRecord<'static> {
-    ConfigRecord {
-        resource_type: 2,
-        resource_name: "new",
-        name: "retention.ms",
-        value: Some("-1"),
-        ..Default::default()
-    }
-    .into()
+#[test]
+fn a_point_between_an_acl_that_allows_and_one_that_denies_is_refused() {
+    assert_refused(&with_batch(|_| vec![everybody(), guest(Acl::DENY)]), "");
+    assert_accepted(&with_batch(|_| vec![guest(Acl::DENY), everybody()]));
+    assert_accepted(&with_batch(|_| vec![everybody(), guest(Acl::ALLOW)]));
+    assert_accepted(&with_batch(|_| vec![everybody(), add_acl(3, Acl::DENY, "User:guest", "orders")]));
 }
 
-/// A leader had put independent appends into one batch, and the operator could name no point between them.
+/// The refusal and the warning send the operator there.
 #[test]
-fn a_point_between_two_acls_gives_a_warning_and_history_shows_each_at_its_own_offset() {
-    let cluster = with_batch(vec![everybody(), guest(Acl::DENY)]);
-    let plan = cluster.plan(&format!("{SURVEYS} --at {}", END + 1));
-    for text in ["can grant access", "kraftlog history", "This ACL is lost: deny User:guest"] {
-        assert!(plan.contains(text), "{text}: {plan}");
-    }
+fn history_shows_each_change_of_the_batch_at_its_own_offset() {
+    let cluster = with_batch(|_| vec![everybody(), guest(Acl::DENY)]);
+    let refused = cluster.run(&format!("restore -c 1.properties {SURVEYS} --at {}", END + 1));
+    assert!(flat(&refused.err).contains("kraftlog history"), "{}", refused.err);
 
     let history = succeeded(cluster.run(&format!("history 1 --since {}", END + 1)));
     for (offset, principal) in [(END + 1, "User:*"), (END + 2, "User:guest")] {
@@ -89,9 +102,33 @@ fn a_point_between_two_acls_gives_a_warning_and_history_shows_each_at_its_own_of
     }
 }
 
+/// With `allow.everyone.if.no.acl.found`, everybody could use `audit` at the point, but neither before nor after the batch.
 #[test]
-fn a_new_topic_that_gets_no_config_is_no_half_creation() {
-    assert_accepted(&with_batch(vec![new_topic(), everybody()]));
+fn a_point_between_the_last_acl_of_a_topic_and_its_next_one_is_refused() {
+    assert_refused(&with_batch(|_| vec![remove_acl(1), guest(Acl::ALLOW)]), "");
+    assert_accepted(&with_batch(|_| vec![remove_acl(1), add_acl(2, Acl::ALLOW, "User:guest", "orders")]));
+}
+
+#[test]
+fn a_point_between_the_removal_of_an_acl_and_that_of_its_topic_is_refused() {
+    let cluster = with_batch(|cluster| {
+        let removal = RemoveTopicRecord { topic_id: id_of(cluster, "audit"), ..Default::default() };
+        vec![remove_acl(1), removal.into()]
+    });
+    assert_refused(&cluster, "");
+}
+
+// A leader had put independent appends into one batch, and the operator could name no point between them.
+#[test]
+fn a_point_with_the_acls_of_both_ends_is_accepted_between_a_new_topic_and_a_removed_one() {
+    let cluster = with_batch(|cluster| {
+        let partition = PartitionRecord { topic_id: topic_id(9), partition_id: 0, ..Default::default() };
+        let removal = RemoveTopicRecord { topic_id: id_of(cluster, "audit"), ..Default::default() };
+        vec![new_topic(), partition.into(), everybody(), remove_acl(2), removal.into()]
+    });
+
+    assert!(cluster.plan(&format!("{SURVEYS} --at {}", END + 4)).contains("inside the batch"));
+    assert_refused_at(&cluster, "", END + 3, END + 5);
 }
 
 #[test]
@@ -99,14 +136,24 @@ fn a_topic_without_partitions_from_an_earlier_batch_is_no_half_creation() {
     let cluster = Stopped::new("");
     Branch::cut(&cluster, "1", branches::END)
         .append(new_topic())
-        .append_batch(vec![everybody(), new_config()]);
+        .append_batch(vec![everybody(), guest(Acl::ALLOW)]);
     assert_accepted(&cluster);
+}
+
+/// The state at a point in a transaction is that before the transaction.
+#[test]
+fn a_point_in_a_transaction_that_begins_after_half_of_a_change_is_refused() {
+    let cluster = with_batch(|_| {
+        let (begin, end) = (BeginTransactionRecord::default(), EndTransactionRecord::default());
+        vec![everybody(), begin.into(), guest(Acl::DENY), end.into()]
+    });
+    assert_refused_at(&cluster, "", END + 3, END + 4);
 }
 
 #[test]
 fn the_refusal_is_also_shown_if_only_an_older_copy_has_the_point() {
     const LOG: &str = "1/__cluster_metadata-0";
-    let cluster = with_batch(vec![new_topic(), new_config()]);
+    let cluster = with_batch(|_| vec![everybody(), guest(Acl::DENY)]);
     let mut value = Vec::new();
     MetadataRecord::from(NoOpRecord::default()).encode(0, &mut value).unwrap();
 
@@ -119,7 +166,5 @@ fn the_refusal_is_also_shown_if_only_an_older_copy_has_the_point() {
     cluster.0.write(&format!("{LOG}/leader-epoch-checkpoint"), "0\n1\n1 625\n");
     cluster.0.write(&format!("{LOG}/00000000000000000625-0000000001.checkpoint"), snapshot);
     cluster.0.write(&format!("{LOG}/00000000000000000625.log"), batch(625, 1, &value));
-    cluster
-        .run(&format!("restore -c 1.properties {SURVEYS} backup --at {}", END + 1))
-        .expect(5, "inside the creation");
+    assert_refused(&cluster, "backup");
 }
