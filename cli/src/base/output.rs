@@ -1,5 +1,6 @@
 //! Prints data to standard output and messages to standard error.
 
+use crate::base::blocking::Blocking;
 use crate::base::exit::{Exit, Failure};
 use clap::ValueEnum;
 use jiff::Timestamp;
@@ -24,7 +25,7 @@ pub(crate) enum OutputFormat {
 /// Standard output of one command.
 pub(crate) struct Output {
     format: OutputFormat,
-    out: io::BufWriter<io::Stdout>,
+    out: io::BufWriter<Blocking<io::Stdout>>,
 }
 
 #[derive(Serialize)]
@@ -44,7 +45,7 @@ struct ErrorView<'a> {
 impl Output {
     /// Output in this format.
     pub(crate) fn new(format: OutputFormat) -> Output {
-        Output { format, out: io::BufWriter::new(io::stdout()) }
+        Output { format, out: io::BufWriter::new(Blocking(io::stdout())) }
     }
 
     /// True for JSON.

@@ -231,7 +231,7 @@ fn a_full_pipe_that_does_not_block_gets_all_output() {
     let place = Place::empty();
     place.unpack(super::restore::BROKER, "node");
 
-    let mut commands = vec![&["dump", "node"][..]];
+    let mut commands = vec![&["dump", "node"][..], &["history", "node"]];
     if cfg!(feature = "backup") {
         commands.push(&["backup", "node", "--to", "-"]);
     }
