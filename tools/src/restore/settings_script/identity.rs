@@ -6,8 +6,8 @@
 //! - The script is beside the log of its restore, and that node is in the present epoch of the cluster. This is for a script of 0.1.2, which
 //!   has no producer id. The script makes the same check where it needs the tools of Kafka, because none of them shows that id.
 //!
-//! Without a proof, a script whose epoch is close to that of the cluster counts with a warning. For any other, an operator must check the
-//! lines first, because a warning would come after a short retention has deleted records.
+//! Without a proof, a script counts with a warning. But if its epoch is far from that of the cluster, an operator must check the lines
+//! first, because a warning would come after a short retention has deleted records.
 
 use super::super::copy::voted_epoch;
 use super::super::summary::FitSummary;
@@ -56,10 +56,11 @@ impl SettingsScript {
             && voted_epoch(disk, dir).await.is_ok_and(|voted| voted.0 == live.provenance().epoch)
     }
 
-    /// True if the cluster with the state `live` has had only a few elections since the epoch of this script. That is no proof, so warn.
+    /// True if the cluster with the state `live` has had only a few elections since the epoch of this script, or if the script is of 0.1.1
+    /// and has none. That is no proof, so warn.
     pub fn is_likely_of_last_restore(&self, live: &Image) -> bool {
         self.epoch
-            .is_some_and(|epoch| (0..CLOSE_EPOCHS).contains(&live.provenance().epoch.saturating_sub(epoch)))
+            .is_none_or(|epoch| (0..CLOSE_EPOCHS).contains(&live.provenance().epoch.saturating_sub(epoch)))
     }
 
     /// A script of 0.1.1 passes, because it tells nothing.
