@@ -33,11 +33,11 @@ fn state(name: &str) -> Place {
     place
 }
 
-/// Also checks that no line is too long for a reader in an outage.
+/// Also checks that no line but a shell command is too long for a reader in an outage.
 #[track_caller]
 fn says(place: &Place, command: &str, code: i32, text: &str) -> Ran {
     let ran = run(place, command).expect(code, text);
-    for line in ran.out.lines().chain(ran.err.lines()) {
+    for line in ran.out.lines().chain(ran.err.lines()).filter(|line| !line.contains(" && ")) {
         assert!(line.split_whitespace().count() <= 60, "{command}: {line}");
     }
     ran
@@ -113,7 +113,7 @@ fn a_refusal_names_its_proof() {
 /// Kafka 4.4.0 let such an empty replica lead, and kept 700 of 800 records.
 #[test]
 fn a_removed_replica_that_can_lead_is_refused_until_it_is_back() {
-    for name in ["pair-stopped", "pair-killed-idle"] {
+    for name in ["pair-stopped", "pair-killed-in-delete"] {
         let place = state(name);
         place.shell("mv n1/data/orders-0 .").expect(0, "");
 
@@ -133,7 +133,9 @@ fn the_advised_surveys_end_the_refusal_of_a_lost_disk() {
     for (config, file) in [("c", "1.json"), ("2.properties", "2.json")] {
         place.write(file, place.run(&["info", "-c", config, "--partitions", "--output", "json"]).out);
     }
-    let plan = run(&place, "restore --from 1.json --from 2.json").expect(0, "").out;
+    let plan = run(&place, "restore --from 1.json --from 2.json --lost-directory 7Y--ccnHaK-quvDMBvVXmA")
+        .expect(0, "")
+        .out;
     for step in [" --plan ", "sed -i"] {
         place.shell(&printed_command(&plan, step)).expect(0, "");
     }
@@ -205,7 +207,7 @@ fn a_single_node_that_has_lost_its_log_in_a_creation_is_restored_from_its_copy()
 fn a_restore_without_the_partitions_names_them() {
     let place = state("pair-stopped");
     place.shell("rm -r n1 && sed -i '/^metadata.log.dir/d; s/^log.dirs=.*/log.dirs=d/' c").expect(0, "");
-    place.unpack("lived-3.9.1/stopped", "d");
+    place.unpack("lived-3.9.1/n1-stopped", "d");
 
     says(&place, "restore", 0, "PartitionsMissing");
 }

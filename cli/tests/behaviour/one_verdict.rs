@@ -254,7 +254,7 @@ fn the_advice_to_an_only_voter_that_refuses_to_lead_an_empty_log_brings_its_topi
 
     let member = block_on(Member::start(NodeConfig::from_settings(&settings).unwrap())).unwrap();
     let refusal = block_on(member.lead_alone()).map(drop).unwrap_err().to_string();
-    assert!(refusal.contains("stop the node and run `kraftlog verify`"), "{refusal}");
+    assert!(refusal.contains("kraftlog verify -c CONFIG"), "{refusal}");
     stop(member);
 
     follow_verify_to_a_restore(&place);

@@ -123,9 +123,8 @@ fn the_advice_for_a_partition_that_exists_twice_keeps_its_records() {
 
 #[cfg(feature = "backup")]
 #[test]
-fn the_advice_of_a_refused_backup_shows_the_partition() {
+fn a_backup_is_stored_and_names_the_partition() {
     let place = prepared("cp -r d/orders-0 d/orders-1");
-    let refusal = run(&place, "backup --to store").expect(5, "");
-
-    place.shell(refusal.err.split_once("see what helps: ").unwrap().1).expect(1, "orders-1");
+    run(&place, "backup --to store").expect(1, "orders-1");
+    place.run(&["shell", "store", "ls", "/image/topics/byName"]).expect(0, "orders");
 }

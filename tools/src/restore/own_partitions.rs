@@ -60,8 +60,9 @@ pub(super) async fn compare(
 
     // A directory that was only formatted has no log.
     let own = request.own_copy().filter(|own| own.has_metadata);
+    let has_lost_log = own.is_none_or(|own| own.lost_end.is_some());
     let standing =
-        if own.is_none() && has_other_brokers(&image, config) { Standing::Replaces } else { Standing::Leads };
+        if has_lost_log && has_other_brokers(&image, config) { Standing::Replaces } else { Standing::Leads };
 
     let mut findings = unknown(disk, config, chosen, own, standing).await?;
     if is_broker {
