@@ -84,11 +84,13 @@ impl RestorePlan {
             // A leader appends in this time.
             rt.sleep(LEADER_SILENCE_MIN).await;
         }
-        // The join changes the broker, so this is checked first. `stage` checks again after the copy.
-        if self.fitting.has_broker() {
+
+        // The join comes before the new log: with that log, and with its partitions under the wrong names, a node would lose records.
+        if let Some(broker) = self.broker_join() {
+            // The join changes the broker, so this is checked first. `stage` checks again after the copy.
             self.refuse_changed_copy(disk).await?;
+            broker.execute(disk, &**rt, &mut on_event).await?;
         }
-        self.fitting.join_broker(disk, &**rt, &mut on_event).await?;
         let dirs = RestoreDirs::new(self.metadata_dir());
         let created = topmost_missing(disk, &dirs.part).await?.unwrap_or_else(|| dirs.stage.clone());
         create_dir_all_durably(disk, &dirs.home).await?;
@@ -139,16 +141,11 @@ impl RestorePlan {
         let closed = log.close().await;
         let fit_end = appended?;
         closed?;
-        let voters = (self.quorum == QuorumKind::Dynamic).then(|| self.voters());
-        self.fitting
-            .write_snapshot(
-                disk,
-                SnapshotId { end_offset: fit_end, epoch: self.epoch },
-                voters,
-                &staged,
-                now_ms(&**rt),
-            )
-            .await?;
+        if let Some(fitted) = self.fitting.fitted() {
+            let id = SnapshotId { end_offset: fit_end, epoch: self.epoch };
+            let voters = (self.quorum == QuorumKind::Dynamic).then(|| self.voters());
+            fitted.write_snapshot(disk, id, voters, &staged, now_ms(&**rt)).await?;
+        }
         check_written(disk, &staged).await?;
         self.fitting.write_files(disk, &staged).await?;
         Ok(write_meta_properties(disk, &**rt, &dirs.stage, &self.identity).await?)
@@ -221,7 +218,8 @@ impl RestorePlan {
             ..Default::default()
         };
         let ids = encode(ids.into())?;
-        let (mut batch, mut bytes, fitted) = (Vec::from_iter(abort.as_deref()), 0, self.fitting.records());
+        let fitted: Vec<&[u8]> = self.fit().map_or_else(Vec::new, |fit| fit.records().collect());
+        let (mut batch, mut bytes) = (Vec::from_iter(abort.as_deref()), 0);
         for (number, record) in (1..).zip(&fitted) {
             batch.push(record);
             bytes += record.len();

@@ -1,19 +1,16 @@
-//! What surveys add to a restore. Each method is one point of a [`RestorePlan`](super::RestorePlan) at which they matter.
+//! What surveys add to a [`RestorePlan`](super::RestorePlan): a fit, and the join of a node that is a broker, too.
 
 use super::broker::BrokerJoin;
 use super::broker::instructions::Instructions;
 use super::copy::LogCopy;
 use super::error::RestoreError;
-use super::event::RestoreEvent;
 use super::fitted::{FitRequest, Fitted, copy_fit_files};
 use super::request::RestoreRequest;
 use super::summary::FitSummary;
 use crate::offline::judge::no_log::has_partitions;
 use crate::offline::progress::OnProgress;
-use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::node::{NodeConfig, ProcessRole};
-use kraftlog_core::{SnapshotId, VoterSet};
-use kraftlog_io::{Disk, IoError, Rt};
+use kraftlog_io::{Disk, IoError};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -72,52 +69,6 @@ impl Fitting {
             Fitting::Plain => None,
             Fitting::Joined { broker, .. } | Fitting::Own { broker, .. } => broker.as_ref(),
         }
-    }
-
-    pub(super) fn has_broker(&self) -> bool {
-        self.broker().is_some()
-    }
-
-    /// The id that the join of this node gives its metadata directory.
-    pub(super) fn new_directory_id(&self) -> Option<Uuid> {
-        self.broker()?.new_id_of_metadata_dir()
-    }
-
-    pub(super) fn next_producer_id(&self) -> Option<i64> {
-        Some(self.fitted()?.fit.next_producer_id())
-    }
-
-    /// The records to append. The log that a controller joins has them already.
-    pub(super) fn records(&self) -> Vec<&[u8]> {
-        self.fitted().map_or_else(Vec::new, |fitted| fitted.fit.records().collect())
-    }
-
-    /// Comes before the new log: with that log, and with its partitions under the wrong names, a node would lose records.
-    pub(super) async fn join_broker(
-        &self,
-        disk: &dyn Disk,
-        rt: &dyn Rt,
-        on_event: impl FnMut(RestoreEvent<'_>),
-    ) -> Result<(), RestoreError> {
-        if let Some(broker) = self.broker() {
-            broker.execute(disk, rt, on_event).await?;
-        }
-        Ok(())
-    }
-
-    /// Writes a snapshot that has the records of the fit, if this plan appends any.
-    pub(super) async fn write_snapshot(
-        &self,
-        disk: &dyn Disk,
-        id: SnapshotId,
-        voters: Option<VoterSet>,
-        to: &Path,
-        now_ms: i64,
-    ) -> Result<(), RestoreError> {
-        if let Some(fitted) = self.fitted() {
-            fitted.write_snapshot(disk, id, voters, to, now_ms).await?;
-        }
-        Ok(())
     }
 
     /// Writes the files for the brokers and the operator beside the new log.

@@ -183,6 +183,7 @@ impl<'a, R: FnMut() -> u64> Planner<'a, R> {
     ) -> Result<RestorePlan, RestoreError> {
         let config = &self.request.config;
         let (voter, is_host_guessed) = voter(self.request, directory_id)?;
+        let producer_id_of_fit = self.fitting.fitted().map_or(0, |fitted| fitted.fit.next_producer_id());
         let identity = MetaProperties {
             version: MetaVersion::V1,
             cluster_id: Some(decision.cluster_id),
@@ -196,7 +197,7 @@ impl<'a, R: FnMut() -> u64> Planner<'a, R> {
             identity,
             epoch: numbers.epoch,
             voter,
-            next_producer_id: numbers.next_producer_id.max(self.fitting.next_producer_id().unwrap_or(0)),
+            next_producer_id: numbers.next_producer_id.max(producer_id_of_fit),
             state: self.state,
             fitting: self.fitting,
             quorum: decision.quorum,

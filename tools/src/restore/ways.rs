@@ -1,6 +1,7 @@
 //! The five ways of a restore, each from its request to its plan. Everything that can be refused is refused here, before the first write.
 
 use super::branches::BranchEnds;
+use super::broker::BrokerJoin;
 use super::choice::{self, Extent};
 use super::copy::LogCopy;
 use super::error::RestoreError;
@@ -165,13 +166,14 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         self.fitting = Fitting::of_join(disk, request, restored, progress).await?;
 
         // With a survey of this node, the fit has decided about its partitions.
-        if !self.fitting.has_broker() {
+        if self.fitting.broker().is_none() {
             decision
                 .doubts
                 .extend(own_partitions::compare(disk, request, restored, self.state.image()).await?);
         }
 
-        let directory_id = self.fitting.new_directory_id().unwrap_or(directory_id);
+        let directory_id =
+            self.fitting.broker().and_then(BrokerJoin::new_id_of_metadata_dir).unwrap_or(directory_id);
         Ok(RestorePlan { is_join: true, ..self.finish(decision, numbers, directory_id)? })
     }
 
