@@ -25,6 +25,8 @@ use super::install::install;
 use super::plan::RestorePlan;
 use super::quorum::QuorumKind;
 use super::result::check_written;
+use super::snapshot_state;
+use super::state::RestoredState;
 use super::transfer::copy_file;
 use kraftlog_codecs::batch::{self, BatchBuilder, BatchOptions};
 use kraftlog_codecs::control::{ControlRecord, KRaftVersion};
@@ -125,7 +127,9 @@ impl RestorePlan {
         on_event: &mut impl FnMut(RestoreEvent<'_>),
     ) -> Result<(), RestoreError> {
         let staged = dirs.stage.join(names::METADATA_PARTITION_DIR);
-        if !self.state.write(disk, &self.chosen, &staged, now_ms(&**rt)).await? {
+        if let RestoredState::Made { image, .. } = &self.state {
+            snapshot_state::write(disk, &self.chosen, image, &staged, now_ms(&**rt)).await?;
+        } else {
             copy_files(disk, &self.chosen, &staged, on_event).await?;
         }
         self.refuse_changed_copy(disk).await?;

@@ -2,16 +2,13 @@
 
 use super::copy::LogCopy;
 use super::error::RestoreError;
-use super::request::RestoreRequest;
 use super::result::Replayed;
-use super::source::Rebuild;
 use super::{result, snapshot_state};
 use crate::offline::Point;
 use kraftlog_core::Offset;
 use kraftlog_image::Image;
 use kraftlog_io::Disk;
 use std::ops::Range;
-use std::path::Path;
 
 /// The state before the records of the restore.
 #[derive(Debug, Clone)]
@@ -32,23 +29,6 @@ impl RestoredState {
         Ok(replayed)
     }
 
-    /// Writes the state as a snapshot. Returns false, and writes nothing, if it is in the files of the copy.
-    pub(super) async fn write(
-        &self,
-        disk: &dyn Disk,
-        copy: &LogCopy,
-        to: &Path,
-        now_ms: i64,
-    ) -> Result<bool, RestoreError> {
-        match self {
-            RestoredState::NotReplayed | RestoredState::Replayed(_) => Ok(false),
-            RestoredState::Made { image, .. } => {
-                snapshot_state::write(disk, copy, image, to, now_ms).await?;
-                Ok(true)
-            }
-        }
-    }
-
     /// Takes the state at a point, and returns the copy as if it ended there.
     pub(super) async fn go_back(
         &mut self,
@@ -59,18 +39,6 @@ impl RestoredState {
         let (earlier, image, split_batch) = snapshot_state::at(disk, copy, point).await?;
         *self = RestoredState::Made { image, split_batch };
         Ok(earlier)
-    }
-
-    /// Takes the state of a new cluster, and returns a copy that stands for it.
-    pub(super) fn rebuild(
-        &mut self,
-        request: &RestoreRequest,
-        rebuild: &Rebuild,
-        random: &mut dyn FnMut() -> u64,
-    ) -> Result<LogCopy, RestoreError> {
-        let (copy, image) = snapshot_state::rebuilt(request, rebuild, random)?;
-        *self = RestoredState::Made { image, split_batch: None };
-        Ok(copy)
     }
 
     pub(super) fn image(&self) -> Option<&Image> {

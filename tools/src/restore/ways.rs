@@ -17,8 +17,9 @@ use super::repetition::check_repetition;
 use super::request::RestoreRequest;
 use super::result::Replayed;
 use super::source::{Rebuild, RestoreSource};
-use super::static_join;
+use super::state::RestoredState;
 use super::unused_fit::{go_back_in_cluster, refuse_left_out, sources_of_point, unused_fit_start};
+use super::{snapshot_state, static_join};
 use crate::offline::{Point, Progress, StateError};
 use kraftlog_core::node::ProcessRole;
 use kraftlog_image::Image;
@@ -255,7 +256,8 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
 
     async fn rebuild(mut self, rebuild: &Rebuild) -> Result<RestorePlan, RestoreError> {
         let Planner { disk, request, .. } = self;
-        let new = self.state.rebuild(request, rebuild, &mut self.random)?;
+        let (new, image) = snapshot_state::rebuilt(request, rebuild, &mut self.random)?;
+        self.state = RestoredState::Made { image, split_batch: None };
         let quorum = self.quorum(&new, request.quorum).await?;
 
         if check_repetition(disk, request).await? {
