@@ -25,36 +25,6 @@ use kraftlog_core::node::ProcessRole;
 use kraftlog_image::Image;
 use kraftlog_io::Disk;
 
-/// What a request asks for.
-enum Way {
-    /// The newest copy, or the one that the caller names.
-    Copy,
-    /// The restored log of another controller of a static quorum, unchanged.
-    Join,
-    /// A copy, made to fit the disks of the brokers.
-    Surveys,
-    /// An earlier state of a copy, made to fit the disks.
-    Earlier(Point),
-    /// The state of a new cluster, made to fit the disks. It needs no copy.
-    Rebuild(Rebuild),
-}
-
-impl Way {
-    fn of(request: &RestoreRequest) -> Result<Way, RestoreError> {
-        let has_surveys = !request.surveys.is_empty() || request.choices != Default::default();
-
-        Ok(match &request.source {
-            RestoreSource::Copy if request.join => Way::Join,
-            // A controller that joins must get the same log as the others.
-            _ if request.join => return Err(RestoreError::NotOneCopy),
-            RestoreSource::Copy if has_surveys => Way::Surveys,
-            RestoreSource::Copy => Way::Copy,
-            RestoreSource::At(point) => Way::Earlier(*point),
-            RestoreSource::Rebuild(rebuild) => Way::Rebuild(rebuild.clone()),
-        })
-    }
-}
-
 impl RestorePlan {
     /// Decides. `random` is for the new directory id. Nothing is written.
     ///
@@ -94,17 +64,22 @@ impl RestorePlan {
     ) -> Result<RestorePlan, RestoreError> {
         let planner = Planner::new(disk, request, random, progress).await?;
 
-        match Way::of(request)? {
-            Way::Copy => planner.copy().await,
-            Way::Join => planner.join().await,
-            Way::Surveys => planner.surveys().await,
-            Way::Earlier(point) => planner.earlier(point).await,
-            Way::Rebuild(rebuild) => planner.rebuild(&rebuild).await,
+        let has_surveys = !request.surveys.is_empty() || request.choices != Default::default();
+
+        match &request.source {
+            RestoreSource::Copy if request.join => planner.join().await,
+            // A controller that joins must get the same log as the others.
+            _ if request.join => Err(RestoreError::NotOneCopy),
+            RestoreSource::Copy if has_surveys => planner.surveys().await,
+            RestoreSource::Copy => planner.copy().await,
+            RestoreSource::At(point) => planner.earlier(*point).await,
+            RestoreSource::Rebuild(rebuild) => planner.rebuild(rebuild).await,
         }
     }
 }
 
 impl<R: FnMut() -> u64> Planner<'_, R> {
+    /// The newest copy, or the one that the caller names.
     async fn copy(mut self) -> Result<RestorePlan, RestoreError> {
         let Planner { disk, request, .. } = self;
         let copy = choice::choose(disk, request, Extent::Whole).await?;
@@ -137,6 +112,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         self.finish(decision, numbers, directory_id)
     }
 
+    /// The restored log of another controller of a static quorum, unchanged.
     async fn join(mut self) -> Result<RestorePlan, RestoreError> {
         let Planner { disk, request, progress, .. } = self;
         let restored = static_join::restored_log(request)?;
@@ -178,6 +154,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         Ok(RestorePlan { is_join: true, ..self.finish(decision, numbers, directory_id)? })
     }
 
+    /// A copy, made to fit the disks of the brokers.
     async fn surveys(mut self) -> Result<RestorePlan, RestoreError> {
         let Planner { disk, request, .. } = self;
         let whole = choice::choose(disk, request, Extent::Whole).await?;
@@ -211,6 +188,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         self.fit(decision, &whole, later).await
     }
 
+    /// An earlier state of a copy, made to fit the disks.
     async fn earlier(mut self, point: Point) -> Result<RestorePlan, RestoreError> {
         let Planner { disk, request, .. } = self;
         let whole = choice::choose(disk, request, Extent::Part).await?;
@@ -254,6 +232,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         self.fit(decision, &whole, later).await
     }
 
+    /// The state of a new cluster, made to fit the disks. It needs no copy.
     async fn rebuild(mut self, rebuild: &Rebuild) -> Result<RestorePlan, RestoreError> {
         let Planner { disk, request, .. } = self;
         let (new, image) = snapshot_state::rebuilt(request, rebuild, &mut self.random)?;
