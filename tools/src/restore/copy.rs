@@ -4,7 +4,7 @@
 //! [`offline`](crate::offline): a copy can be used if nothing is damaged before the end of its log. Metadata records that are not
 //! understood are copied as they are.
 
-use super::copy_parts::{CopiedSnapshot, Owner, TornEnd, UsableLog, read_identity};
+use super::copy_parts::{CopiedSnapshot, OBSERVER_MARKER, TornEnd, UsableLog, read_identity};
 use super::error::CopyError;
 use super::facts::{CopyRole, Facts};
 use crate::offline::chain::Chain;
@@ -42,7 +42,7 @@ pub struct LogCopy {
     pub identity: Option<MetaProperties>,
     /// What its owner does.
     pub role: CopyRole,
-    /// True if its owner only keeps a copy: the directory has the [`OBSERVER_MARKER`](super::OBSERVER_MARKER), and the records name no `role`.
+    /// True if its owner only keeps a copy: the directory has the [`OBSERVER_MARKER`], and the records name no `role`.
     pub is_observer: bool,
     /// The process that uses the directory now.
     pub running: Option<LockHolder>,
@@ -158,56 +158,59 @@ impl LogCopy {
         directory: &'a Directory,
     ) -> BoxFuture<'a, Result<LogCopy, CopyError>> {
         Box::pin(async move {
-            let identity = read_identity(disk, &directory.place.home).await?;
+            let Directory { place, report, details } = directory;
+            let identity = read_identity(disk, &place.home).await?;
             let log = UsableLog::read(disk, path, directory).await?;
 
             let mut facts = Facts::new(identity.as_ref().and_then(|props| props.node_id).map(NodeId));
             log.chain.records(disk, |place, record| facts.add(place, record)).await?;
 
-            let owner = Owner::read(disk, directory, identity, &facts).await?;
-            Ok(LogCopy::from_parts(path, directory, owner, log, facts))
+            let role = facts.role(details.voters.as_ref(), details.vote.as_ref());
+            let is_observer =
+                role == CopyRole::Unknown && disk.stat(&place.home.join(OBSERVER_MARKER)).await?.is_some();
+
+            let holder = disk.lock_holder(&place.home);
+            // If the lock cannot be checked, a node may use the directory.
+            let may_be_in_use = !matches!(holder, Ok(None));
+
+            let newest_record_ms = facts.newest_ms.or(log.snapshot_ms());
+            let ends_with_static_restore = details.kraft_version == 0 && facts.restore_end == Some(log.end);
+            let has_metadata = log.has_records_in_snapshot() || facts.has_applied_record;
+
+            Ok(LogCopy {
+                path: path.to_path_buf(),
+                report: report.clone(),
+                files: details.files.clone(),
+
+                identity,
+                role,
+                is_observer,
+                running: holder.ok().flatten(),
+                may_be_in_use,
+
+                start: log.start,
+                end: log.end,
+                last_epoch: log.last_epoch,
+                newest_record_ms,
+                torn: log.torn,
+                lost_end: log.lost_end,
+                chain: log.chain,
+                snapshot: log.snapshot,
+
+                vote: details.vote.clone(),
+                voters: details.voters.clone(),
+                kraft_version: details.kraft_version,
+                static_only_nodes: facts.static_only_nodes(),
+                ends_with_static_restore,
+
+                metadata_version: facts.state.metadata_version().map(|version| version.0),
+                brokers: facts.brokers,
+                controllers: facts.controllers,
+                next_producer_id: facts.next_producer_id,
+                open_transaction: facts.open_transaction,
+                has_metadata,
+            })
         })
-    }
-
-    fn from_parts(path: &Path, directory: &Directory, owner: Owner, log: UsableLog, facts: Facts) -> LogCopy {
-        let Directory { report, details, .. } = directory;
-        let newest_record_ms = facts.newest_ms.or(log.snapshot_ms());
-        let ends_with_static_restore = details.kraft_version == 0 && facts.restore_end == Some(log.end);
-        let has_metadata = log.has_records_in_snapshot() || facts.has_applied_record;
-
-        LogCopy {
-            path: path.to_path_buf(),
-            report: report.clone(),
-            files: details.files.clone(),
-
-            identity: owner.identity,
-            role: owner.role,
-            is_observer: owner.is_observer,
-            running: owner.running,
-            may_be_in_use: owner.may_be_in_use,
-
-            start: log.start,
-            end: log.end,
-            last_epoch: log.last_epoch,
-            newest_record_ms,
-            torn: log.torn,
-            lost_end: log.lost_end,
-            chain: log.chain,
-            snapshot: log.snapshot,
-
-            vote: details.vote.clone(),
-            voters: details.voters.clone(),
-            kraft_version: details.kraft_version,
-            static_only_nodes: facts.static_only_nodes(),
-            ends_with_static_restore,
-
-            metadata_version: facts.state.metadata_version().map(|version| version.0),
-            brokers: facts.brokers,
-            controllers: facts.controllers,
-            next_producer_id: facts.next_producer_id,
-            open_transaction: facts.open_transaction,
-            has_metadata,
-        }
     }
 
     /// The last restore of this log. `None` if there was none, or if its records are in a snapshot by now.

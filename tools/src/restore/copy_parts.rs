@@ -2,15 +2,14 @@
 //! the third part, which is what the records say.
 
 use super::error::CopyError;
-use super::facts::{CopyRole, Facts};
 use crate::offline::chain::Chain;
 use crate::offline::{Directory, Kind, NodeReport};
 use kraftlog_codecs::meta_properties::MetaProperties;
 use kraftlog_codecs::names;
 use kraftlog_core::internal::META_PROPERTIES_BYTES_MAX;
 use kraftlog_core::{Epoch, Offset, SnapshotId};
+use kraftlog_io::Disk;
 use kraftlog_io::disk::read_file;
-use kraftlog_io::{Disk, IoError, LockHolder};
 use std::path::{Path, PathBuf};
 
 /// An empty file beside `meta.properties`. It marks the directory of a node that only keeps a copy, such as `kraftlog observe`.
@@ -37,15 +36,6 @@ pub struct CopiedSnapshot {
     pub(super) len: u64,
 }
 
-/// The node whose directory has the copy. `LogCopy` describes the fields.
-pub(super) struct Owner {
-    pub(super) identity: Option<MetaProperties>,
-    pub(super) role: CopyRole,
-    pub(super) is_observer: bool,
-    pub(super) running: Option<LockHolder>,
-    pub(super) may_be_in_use: bool,
-}
-
 /// The part of a log that can be used, and what is lost after it. `LogCopy` describes the fields.
 pub(super) struct UsableLog {
     pub(super) chain: Chain,
@@ -55,26 +45,6 @@ pub(super) struct UsableLog {
     pub(super) last_epoch: Epoch,
     pub(super) torn: Option<TornEnd>,
     pub(super) lost_end: Option<Offset>,
-}
-
-impl Owner {
-    pub(super) async fn read(
-        disk: &dyn Disk,
-        directory: &Directory,
-        identity: Option<MetaProperties>,
-        facts: &Facts,
-    ) -> Result<Owner, IoError> {
-        let Directory { place, details, .. } = directory;
-        let role = facts.role(details.voters.as_ref(), details.vote.as_ref());
-        let is_observer =
-            role == CopyRole::Unknown && disk.stat(&place.home.join(OBSERVER_MARKER)).await?.is_some();
-
-        let holder = disk.lock_holder(&place.home);
-        // If the lock cannot be checked, a node may use the directory.
-        let may_be_in_use = !matches!(holder, Ok(None));
-
-        Ok(Owner { identity, role, is_observer, running: holder.ok().flatten(), may_be_in_use })
-    }
 }
 
 impl UsableLog {

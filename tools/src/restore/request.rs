@@ -109,29 +109,12 @@ impl RestoreRequest {
         from: &[PathBuf],
         machine_name: String,
     ) -> Result<RestoreRequest, RestoreError> {
-        let (mut copies, mut judgements) = (Vec::new(), Judgements::default());
-        let own = config.metadata_dir();
-        let mut voted = voted_epoch(disk, own).await?;
-        if !from.iter().any(|path| path == own)
-            && disk.stat(&own.join(names::META_PROPERTIES)).await?.is_some()
-        {
-            match judgements.read(disk, &config, own).await {
-                Err(CopyError::NoLog { .. } | CopyError::Empty { .. }) => {}
-                copy => copies.push(FoundCopy { path: own.to_path_buf(), copy }),
-            }
-        }
-        for path in from {
-            if path.starts_with(RestoreDirs::new(own).stage) {
-                return Err(RestoreError::Unfinished { dir: path.clone() });
-            }
-            copies.push(FoundCopy { path: path.clone(), copy: judgements.read(disk, &config, path).await });
-            voted = voted.max(voted_epoch(disk, path).await?);
-        }
-        Ok(RestoreRequest {
+        let own = &config.metadata_dir().to_path_buf();
+        let mut request = RestoreRequest {
             config,
-            copies,
+            copies: Vec::new(),
             elsewhere: Vec::new(),
-            voted_epoch: voted,
+            voted_epoch: voted_epoch(disk, own).await?,
             older_copy: None,
             cluster_id: None,
             machine_name,
@@ -149,9 +132,44 @@ impl RestoreRequest {
             config_file: None,
             program: None,
             broker_ends: BTreeMap::new(),
-            lost: judgements.lost,
-            unusable: judgements.unusable,
-        })
+            lost: Vec::new(),
+            unusable: BTreeMap::new(),
+        };
+
+        if !from.iter().any(|path| path == own)
+            && disk.stat(&own.join(names::META_PROPERTIES)).await?.is_some()
+        {
+            match request.read_copy(disk, own).await {
+                Err(CopyError::NoLog { .. } | CopyError::Empty { .. }) => {}
+                copy => request.copies.push(FoundCopy { path: own.to_path_buf(), copy }),
+            }
+        }
+        for path in from {
+            if path.starts_with(RestoreDirs::new(own).stage) {
+                return Err(RestoreError::Unfinished { dir: path.clone() });
+            }
+            let copy = request.read_copy(disk, path).await;
+            request.copies.push(FoundCopy { path: path.clone(), copy });
+            request.voted_epoch = request.voted_epoch.max(voted_epoch(disk, path).await?);
+        }
+
+        Ok(request)
+    }
+
+    /// Also keeps the judgement of a directory that has lost records, or that cannot be used.
+    async fn read_copy(&mut self, disk: &dyn Disk, path: &Path) -> Result<LogCopy, CopyError> {
+        let directory = read_for_node(disk, &self.config, path).await?;
+        let copy = LogCopy::of(disk, path, &directory).await;
+
+        let mut report = directory.report;
+        match &copy {
+            Ok(copy) => report.reached = report.reached.max(copy.lost_end),
+            Err(_) => {
+                self.unusable.insert(path.to_path_buf(), report.clone());
+            }
+        }
+        self.lost.extend(report.lost_end().is_some().then_some(report));
+        copy
     }
 
     /// The log in the metadata directory of the node, if it can be used.
@@ -179,34 +197,5 @@ impl RestoreRequest {
             self.copies.iter().filter_map(|found| found.copy.as_ref().ok()).collect();
         usable.sort_by_key(|copy| std::cmp::Reverse((copy.last_epoch, copy.end, copy.loss().is_none())));
         usable
-    }
-}
-
-/// What a request keeps of the directories, beside its copies.
-#[derive(Default)]
-struct Judgements {
-    lost: Vec<NodeReport>,
-    unusable: BTreeMap<PathBuf, NodeReport>,
-}
-
-impl Judgements {
-    async fn read(
-        &mut self,
-        disk: &dyn Disk,
-        config: &NodeConfig,
-        path: &Path,
-    ) -> Result<LogCopy, CopyError> {
-        let directory = read_for_node(disk, config, path).await?;
-        let copy = LogCopy::of(disk, path, &directory).await;
-
-        let mut report = directory.report;
-        match &copy {
-            Ok(copy) => report.reached = report.reached.max(copy.lost_end),
-            Err(_) => {
-                self.unusable.insert(path.to_path_buf(), report.clone());
-            }
-        }
-        self.lost.extend(report.lost_end().is_some().then_some(report));
-        copy
     }
 }
