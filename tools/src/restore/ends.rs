@@ -1,7 +1,6 @@
 //! Whether the running cluster has every record that the surveys had.
 
 use super::copy::read_directory;
-use super::reach::ends_with_restore;
 use super::summary::FitSummary;
 use kraftlog_core::Epoch;
 use kraftlog_io::Disk;
@@ -63,8 +62,11 @@ impl FitSummary {
     /// True if the log in `dir`, which has this summary, shows that no controller has led it. A cluster that runs then comes from another
     /// restore, which may have had newer surveys.
     pub async fn was_never_led(&self, disk: &dyn Disk, dir: &Path) -> bool {
-        let directory = read_directory(disk, dir).await;
-        directory.is_ok_and(|directory| ends_with_restore(&directory.report, Some(Epoch(self.epoch))))
+        let Ok(directory) = read_directory(disk, dir).await else { return false };
+        let history = &directory.report.history;
+
+        // A log that was restored to an earlier point, or rebuilt, has no older epoch that shows its restore.
+        history.ends_with_restore() || Epoch(self.epoch) >= history.position().0
     }
 }
 

@@ -121,8 +121,41 @@ impl<'a, R: FnMut() -> u64> Planner<'a, R> {
         }
     }
 
-    pub(super) fn cluster_id(&self, copy: &LogCopy) -> Result<String, RestoreError> {
-        cluster_id(self.request, copy, self.own.as_ref())
+    /// The one id that all copies and the directory have. The chosen copy must say that it belongs to this cluster, or the caller.
+    pub(super) fn cluster_id(&self, chosen: &LogCopy) -> Result<String, RestoreError> {
+        let request = self.request;
+        let dir = request.config.metadata_dir().display().to_string();
+        let of_copy = |copy: &LogCopy| {
+            let id = copy.identity.as_ref()?.cluster_id.clone()?;
+            Some((copy.path.display().to_string(), id))
+        };
+
+        let mut known: Vec<(String, String)> = Vec::new();
+        known.extend(self.own.as_ref().and_then(|props| props.cluster_id.clone()).map(|id| (dir, id)));
+        known.extend(request.usable().into_iter().filter_map(of_copy));
+        let elsewhere = request.elsewhere.iter();
+        known.extend(elsewhere.filter_map(|other| Some((other.name.clone(), other.cluster_id.clone()?))));
+        known.extend(request.surveyed_clusters());
+
+        if let Some(given) = request.cluster_id.clone() {
+            return match known.into_iter().find(|(_, found)| *found != given) {
+                Some((name, found)) => Err(RestoreError::OtherCluster { given, name, found }),
+                None => Ok(given),
+            };
+        }
+
+        let no_id = || RestoreError::NoClusterId { dir: chosen.path.clone() };
+        if chosen.identity.as_ref().is_none_or(|props| props.cluster_id.is_none()) {
+            return Err(no_id());
+        }
+
+        let (first, id) = known.first().cloned().ok_or_else(no_id)?;
+        match known.into_iter().find(|(_, other)| *other != id) {
+            Some((second, second_id)) => {
+                Err(RestoreError::TwoClusters { first, first_id: id, second, second_id })
+            }
+            None => Ok(id),
+        }
     }
 
     /// True if the node can lead this log where it is, for example after a restore.
@@ -250,46 +283,6 @@ pub(super) fn refuse_needless_for_only_voter(request: &RestoreRequest) -> Result
     match refuse_needless(request) {
         Err(RestoreError::Unsound { .. }) if request.older_copy.is_some() => Ok(()),
         other => other,
-    }
-}
-
-/// The one id that all copies and the directory have. The chosen copy must say that it belongs to this cluster, or the caller.
-fn cluster_id(
-    request: &RestoreRequest,
-    chosen: &LogCopy,
-    own: Option<&MetaProperties>,
-) -> Result<String, RestoreError> {
-    let dir = request.config.metadata_dir().display().to_string();
-    let of_copy = |copy: &LogCopy| {
-        let id = copy.identity.as_ref()?.cluster_id.clone()?;
-        Some((copy.path.display().to_string(), id))
-    };
-
-    let mut known: Vec<(String, String)> = Vec::new();
-    known.extend(own.and_then(|props| props.cluster_id.clone()).map(|id| (dir, id)));
-    known.extend(request.usable().into_iter().filter_map(of_copy));
-    let elsewhere = request.elsewhere.iter();
-    known.extend(elsewhere.filter_map(|other| Some((other.name.clone(), other.cluster_id.clone()?))));
-    known.extend(request.surveyed_clusters());
-
-    if let Some(given) = request.cluster_id.clone() {
-        return match known.into_iter().find(|(_, found)| *found != given) {
-            Some((name, found)) => Err(RestoreError::OtherCluster { given, name, found }),
-            None => Ok(given),
-        };
-    }
-
-    let no_id = || RestoreError::NoClusterId { dir: chosen.path.clone() };
-    if chosen.identity.as_ref().is_none_or(|props| props.cluster_id.is_none()) {
-        return Err(no_id());
-    }
-
-    let (first, id) = known.first().cloned().ok_or_else(no_id)?;
-    match known.into_iter().find(|(_, other)| *other != id) {
-        Some((second, second_id)) => {
-            Err(RestoreError::TwoClusters { first, first_id: id, second, second_id })
-        }
-        None => Ok(id),
     }
 }
 

@@ -163,7 +163,8 @@ impl Instructions {
 
     /// The replica of a task.
     pub(super) fn replica(&self, task: &BrokerTask) -> Option<&Replica> {
-        replica_in(&self.survey, task)
+        let replicas = &self.survey.directories.get(task.directory)?.replicas;
+        replicas.binary_search_by(|one| (*one.name).cmp(&task.name)).ok().map(|at| &replicas[at])
     }
 
     /// The names become paths, so each must be that of a partition.
@@ -244,9 +245,4 @@ impl Journal {
     pub(super) async fn write(&self, disk: &dyn Disk, home: &Path) -> Result<(), IoError> {
         json_file::write(disk, &home.join(JOIN_JOURNAL), self).await
     }
-}
-
-fn replica_in<'a>(survey: &'a Survey, task: &BrokerTask) -> Option<&'a Replica> {
-    let replicas = &survey.directories.get(task.directory)?.replicas;
-    replicas.binary_search_by(|one| (*one.name).cmp(&task.name)).ok().map(|at| &replicas[at])
 }
