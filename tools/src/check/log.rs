@@ -3,7 +3,7 @@
 use super::cause::Cause;
 use super::finding::{Effect, Finding};
 use super::judgement::{Judged, lost_end, unreadable};
-use super::{access, bootstrap, partition_files, snapshots};
+use super::{access, partition_files, snapshots};
 use crate::offline::Directory;
 use crate::offline::content::Content;
 use kraftlog_codecs::names;
@@ -33,28 +33,8 @@ impl LogFacts {
     }
 }
 
-/// Returns `None` if a finding has ended the reading.
+/// The error is the finding that has ended the reading. `findings` gets the others.
 pub(super) async fn check(
-    disk: &dyn Disk,
-    config: &NodeConfig,
-    cluster_id: Option<&str>,
-    directory: Result<&Directory, &IoError>,
-    findings: &mut Vec<Finding>,
-) -> Option<LogFacts> {
-    match read(disk, config, cluster_id, directory, findings).await {
-        Ok(facts) => {
-            bootstrap::check(disk, config, &facts.content, directory.ok().map(|read| &read.report), findings)
-                .await;
-            Some(facts)
-        }
-        Err(finding) => {
-            findings.push(*finding);
-            None
-        }
-    }
-}
-
-async fn read(
     disk: &dyn Disk,
     config: &NodeConfig,
     cluster_id: Option<&str>,

@@ -1,7 +1,7 @@
 //! The order of the checks of one node.
 
 use super::finding::{Effect, Finding, NotChecked, Server};
-use super::{access, identity, judgement, log, quorum, replicas, settings, topics};
+use super::{access, bootstrap, identity, judgement, log, quorum, replicas, settings, topics};
 use crate::offline::{Directory, Progress, Target, VerifyOptions};
 use kraftlog_core::node::{NodeConfig, OfflineDir, ProcessRole, StartFindings, StartPlan};
 use kraftlog_io::{Disk, IoError, Rt};
@@ -95,27 +95,36 @@ impl StartCheck {
         let directory =
             Directory::read(disk, &Target::metadata_dir(config.clone()), VerifyOptions::default(), &on_bytes)
                 .await;
-        let log = log::check(disk, config, plan.cluster_id(), directory.as_ref(), findings).await;
-        if let Some(log) = &log {
-            self.is_voter = quorum::check(config, self.found.ensemble(), log, findings);
-            self.not_checked.extend(log.content.image().incomplete().map(|_| NotChecked::OtherRecords));
-        } else {
-            self.is_voter = config.has_role(ProcessRole::Controller)
-                && directory.as_ref().is_ok_and(|directory| quorum::has_vote(&directory.report));
-            self.not_checked.push(NotChecked::Logs);
-        }
+        let report = directory.as_ref().ok().map(|directory| &directory.report);
+
+        let log = match log::check(disk, config, plan.cluster_id(), directory.as_ref(), findings).await {
+            Ok(log) => {
+                bootstrap::check(disk, config, &log.content, report, findings).await;
+                self.is_voter = quorum::check(config, self.found.ensemble(), &log, findings);
+                self.not_checked.extend(log.content.image().incomplete().map(|_| NotChecked::OtherRecords));
+                Some(log)
+            }
+            Err(finding) => {
+                findings.push(*finding);
+                self.is_voter =
+                    config.has_role(ProcessRole::Controller) && report.is_some_and(quorum::has_vote);
+                self.not_checked.push(NotChecked::Logs);
+                None
+            }
+        };
+
         if config.has_role(ProcessRole::Broker) {
             topics::check(disk, config, &self.offline, findings).await;
             self.not_checked.push(NotChecked::TopicData);
         }
-        if let (Some(log), Ok(Directory { report, .. })) = (&log, &directory) {
+        if let (Some(log), Some(report)) = (&log, report) {
             match replicas::check(disk, config, self.found.ensemble(), &self.offline, log, report).await {
                 Ok(mismatches) => findings.extend(mismatches),
                 Err(error) => findings.push(*judgement::unreadable(error)),
             }
         }
-        if let Ok(directory) = &directory {
-            judgement::add_doubts(&directory.report, findings);
+        if let Some(report) = report {
+            judgement::add_doubts(report, findings);
         }
     }
 }

@@ -71,9 +71,9 @@ impl Walk<'_> {
         partition_files::check_names(&dir, &entries, self.findings);
         let denied = access::check_partition(&dir, &entries, self.findings);
         self.findings.extend(denied.map(|cause| Finding::kafka(Effect::Unsafe, cause)));
-        if let Err(fault) =
-            epochs::parse(&self.read(&dir.join(names::LEADER_EPOCH_CHECKPOINT)).await?.unwrap_or_default())
-        {
+        let checkpoint =
+            small_file(self.disk, &dir.join(names::LEADER_EPOCH_CHECKPOINT), FILE_BYTES_MAX).await?;
+        if let Err(fault) = epochs::parse(&checkpoint.unwrap_or_default()) {
             self.findings.push(partition_files::damaged_epochs(&dir, fault, Effect::Unsafe));
         }
         let path = dir.join(names::PARTITION_METADATA);
@@ -94,9 +94,5 @@ impl Walk<'_> {
                 .push(Finding::kafka(Effect::Stops, Cause::DuplicatePartition { first, second: dir }));
         }
         Ok(())
-    }
-
-    async fn read(&self, path: &Path) -> Result<Option<Vec<u8>>, IoError> {
-        small_file(self.disk, path, FILE_BYTES_MAX).await
     }
 }
