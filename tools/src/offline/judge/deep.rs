@@ -29,13 +29,7 @@ const MAY_BE_EXPLAINED: Remedy = Remedy::Advice(
     "a field or a feature that this build does not understand may explain this; keep the files, and check with a newer kraftlog",
 );
 
-/// `replacement` is a snapshot that replaces the log.
-pub(super) async fn check(
-    job: Job<'_>,
-    log: &Log,
-    replacement: Option<SnapshotId>,
-    report: &mut NodeReport,
-) -> Result<(), IoError> {
+pub(super) async fn check(job: Job<'_>, log: &Log, report: &mut NodeReport) -> Result<(), IoError> {
     let part_dir = &job.place.part_dir;
     if !log.is_whole || report.findings.iter().any(|finding| finding.kind == Kind::BadRecord) {
         report.add(not_checked(part_dir));
@@ -61,9 +55,8 @@ pub(super) async fn check(
         return Ok(());
     }
     (job.progress)(Progress::Begin(Task::Replay, report.log.as_ref().map_or(0, |log| log.bytes)));
-    let runs = if replacement.is_some() { Vec::new() } else { report.map.runs() };
     let mut replay = Replay {
-        walk: Walk::new(job.disk, runs, job.progress).await?,
+        walk: Walk::new(job.disk, report.kept_runs(), job.progress).await?,
         state: Some((Content::default(), Offset::ZERO)),
         has_paused: false,
     };

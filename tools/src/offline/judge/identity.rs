@@ -221,12 +221,7 @@ fn maybe_not_migrated(dir: &LogDir) -> Option<Finding> {
 pub(crate) fn disagreement(error: IdentityError) -> Finding {
     match IdentityFault::from(&error) {
         IdentityFault::ClusterIdMismatch { path, expected, found } => other_cluster(path, expected, found),
-        IdentityFault::NodeIdMismatch { path, expected, found } => Finding::new(
-            Kind::NodeIdMismatch,
-            path,
-            format!("node.id {expected}"),
-            format!("node.id {found}"),
-        ),
+        IdentityFault::NodeIdMismatch { path, expected, found } => other_node(path, expected, found),
         IdentityFault::DuplicateDirectoryId { id, first, second } => {
             let found = format!("{id}, which is also the id of {}", first.display());
             Finding::new(
@@ -250,6 +245,10 @@ pub(crate) fn disagreement(error: IdentityError) -> Finding {
     }
 }
 
+fn other_node(path: &Path, expected: NodeId, found: impl std::fmt::Display) -> Finding {
+    Finding::new(Kind::NodeIdMismatch, path, format!("node.id {expected}"), format!("node.id {found}"))
+}
+
 pub(crate) fn other_cluster(path: &Path, expected: &str, found: &str) -> Finding {
     Finding::new(
         Kind::ClusterIdMismatch,
@@ -263,12 +262,7 @@ pub(crate) fn other_cluster(path: &Path, expected: &str, found: &str) -> Finding
 fn contradiction(path: &Path, ids: &Ids, report: &NodeReport) -> Option<Finding> {
     if let Some(expected) = report.node_id.filter(|id| !ids.may_be_node(*id)) {
         let found = ids.node.map_or_else(|| ids.node_text.escape_ascii().to_string(), |id| id.to_string());
-        return Some(Finding::new(
-            Kind::NodeIdMismatch,
-            path,
-            format!("node.id {expected}"),
-            format!("node.id {found}"),
-        ));
+        return Some(other_node(path, expected, found));
     }
     let (expected, found) = (report.cluster_id.as_ref()?, ids.cluster.as_ref()?);
     (expected != found).then(|| other_cluster(path, expected, found))

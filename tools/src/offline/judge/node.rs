@@ -175,7 +175,7 @@ async fn check_log(
     report.add_all(log.records.unfinished_migration());
     report.add_all(log.records.no_metadata_version());
     if job.options.deep {
-        super::deep::check(job, &log, replacement, report).await?;
+        super::deep::check(job, &log, report).await?;
     }
     if log.is_whole {
         snapshots::offer_redundant(part_dir, found, log.extent, report);
