@@ -37,8 +37,7 @@ struct UndoView {
 
 pub(super) fn join(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
     let restored = restored_log(node)?;
-    let made = with_bar(|bar| rt::block_on(BrokerJoin::make(&*node.disk, &node.config, restored, bar)));
-    let join = made.map_err(|error| failure(&error))?;
+    let join = with_bar(|bar| rt::block_on(BrokerJoin::make(&*node.disk, &node.config, restored, bar)))?;
     refuse_other_plan(node, &join)?;
     warn_of_torn(&join);
     if node.args.yes {
@@ -86,7 +85,8 @@ pub(super) fn join(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
 
 pub(super) fn undo(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
     let node_id = node.config.node_id();
-    let join = last(node)?.ok_or_else(|| failure(&RestoreError::NothingToUndo { node_id }))?;
+    let join = rt::block_on(BrokerJoin::last(&*node.disk, &node.config))?
+        .ok_or(RestoreError::NothingToUndo { node_id })?;
     let epoch = join.epoch().0;
     let command = node.command(out);
 
@@ -97,7 +97,7 @@ pub(super) fn undo(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
             "Broker {node_id} is as in its survey again. Do not start it before it has joined a restore."
         ))?;
     } else {
-        rt::block_on(join.check_undo(&*node.disk)).map_err(|error| failure(&error))?;
+        rt::block_on(join.check_undo(&*node.disk))?;
         out.line(format_args!("Nothing was changed. This command takes back the join of epoch {epoch}:"))?;
         out.line(&command)?;
     }
@@ -109,10 +109,6 @@ pub(super) fn undo(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
 pub(super) fn execute(node: &Node, join: &BrokerJoin) -> Result<(), Failure> {
     let done = node.write(|event| rt::block_on(join.execute(&*node.disk, &*node.rt, event)));
     done.map_err(|failure| with_advice_if_stuck(node, failure))
-}
-
-pub(super) fn last(node: &Node) -> Result<Option<BrokerJoin>, Failure> {
-    rt::block_on(BrokerJoin::last(&*node.disk, &node.config)).map_err(|error| failure(&error))
 }
 
 /// True if a join or its undo was interrupted. What is wrong with the directory itself is reported by the checks of the restore.

@@ -1,7 +1,6 @@
 //! `--discard-old`: deletes the old files that a restore has kept. If nothing is lost with them, it needs no `--yes`, because scripts use it
 //! without one.
 
-use super::failure::failure;
 use super::node::Node;
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::Output;
@@ -20,19 +19,18 @@ struct DiscardView {
 
 pub(super) fn discard(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
     let dir = node.metadata_dir();
-    let id = rt::block_on(old_files_id(&*node.disk, dir)).map_err(|error| failure(&error))?;
+    let id = rt::block_on(old_files_id(&*node.disk, dir))?;
     if let Some(id) = id {
         node.args.plan.check(id, || node.args.command(out.is_json(), &[OPTION]))?;
 
         if !node.args.yes
-            && let Some(risk) =
-                rt::block_on(old_files_risk(&*node.disk, dir)).map_err(|error| failure(&error))?
+            && let Some(risk) = rt::block_on(old_files_risk(&*node.disk, dir))?
         {
             return Err(refusal(&risk, id, node, out));
         }
     }
 
-    let paths = rt::block_on(discard_old_files(&*node.disk, dir)).map_err(|error| failure(&error))?;
+    let paths = rt::block_on(discard_old_files(&*node.disk, dir))?;
     let deleted: Vec<String> = paths.iter().map(|path| path.display().to_string()).collect();
 
     for path in &deleted {

@@ -1,6 +1,5 @@
 //! `restore --compare-ends`: has the running cluster every record that the surveys had?
 
-use super::failure::failure;
 use super::node::Node;
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::{Output, say};
@@ -17,7 +16,7 @@ const LINES_MAX: usize = 20;
 /// `input` has lines `topic:partition:offset`.
 pub(super) fn compare(node: &Node, input: &Path, out: &mut Output) -> Result<Exit, Failure> {
     let dir = node.metadata_dir();
-    let Some(fit) = rt::block_on(FitSummary::read(&*node.disk, dir)).map_err(|error| failure(&error))? else {
+    let Some(fit) = rt::block_on(FitSummary::read(&*node.disk, dir))? else {
         return Err(Failure::usage(format_args!(
             "{} was not restored with surveys; run this with the configuration of the restored controller",
             dir.display()

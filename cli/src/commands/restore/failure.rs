@@ -11,6 +11,12 @@ use crate::views::report_file;
 use kraftlog_core::ErrorKind;
 use kraftlog_tools::restore::RestoreError;
 
+impl From<RestoreError> for Failure {
+    fn from(error: RestoreError) -> Failure {
+        failure(&error)
+    }
+}
+
 /// The exit status follows from what the operator can do.
 pub(crate) fn failure(error: &RestoreError) -> Failure {
     let (exit, name) = match error {

@@ -4,14 +4,13 @@
 
 use super::broker;
 use super::copies::Copies;
-use super::failure::failure;
 use super::node::Node;
 use super::planning;
 use super::steps_left::print_steps_left;
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::{Output, say};
 use kraftlog_io::rt;
-use kraftlog_tools::restore::{BrokerJoin, finish_interrupted, is_interrupted};
+use kraftlog_tools::restore::{BrokerJoin, RestoreError, finish_interrupted, is_interrupted};
 use serde::Serialize;
 use std::ops::ControlFlow;
 
@@ -28,17 +27,16 @@ struct InterruptedView {
 /// The command ends if this needs `--yes` first, and after a restore that is finished now.
 pub(super) fn finish(node: &Node, out: &mut Output) -> Result<ControlFlow<Exit>, Failure> {
     if broker::is_stuck(node)
-        && let Some(join) = broker::last(node)?
+        && let Some(join) = rt::block_on(BrokerJoin::last(&*node.disk, &node.config))?
     {
         if !node.args.yes {
             return offer_join(node, out).map(ControlFlow::Break);
         }
-        finish_join(node, &join, out)?;
+        broker::execute(node, &join)?;
+        out.line("The interrupted join is finished.")?;
     }
 
-    if !rt::block_on(is_interrupted(&*node.disk, node.metadata_dir()))
-        .map_err(|error| failure(&error.into()))?
-    {
+    if !rt::block_on(is_interrupted(&*node.disk, node.metadata_dir())).map_err(RestoreError::Io)? {
         return Ok(ControlFlow::Continue(()));
     }
     let exit = if node.args.yes { finish_restore(node, out)? } else { offer_restore(node, out)? };
@@ -58,11 +56,6 @@ fn offer_join(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
 
     out.object(&InterruptedView { restored: false, interrupted: true, command, undo: Some(undo) })?;
     Ok(Exit::SOUND)
-}
-
-fn finish_join(node: &Node, join: &BrokerJoin, out: &mut Output) -> Result<(), Failure> {
-    broker::execute(node, join)?;
-    out.line("The interrupted join is finished.")
 }
 
 fn offer_restore(node: &Node, out: &mut Output) -> Result<Exit, Failure> {

@@ -77,11 +77,7 @@ fn after_interruption(
 
 fn join(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
     let restored = node.args.from.first().expect("--join requires --from or --undo");
-    let suffices = rt::block_on(BrokerJoin::suffices(&*node.disk, &node.config, restored));
+    let suffices = rt::block_on(BrokerJoin::suffices(&*node.disk, &node.config, restored))?;
 
-    if suffices.map_err(|error| failure::failure(&error))? {
-        broker::join(node, out)
-    } else {
-        static_join::join(node, out)
-    }
+    if suffices { broker::join(node, out) } else { static_join::join(node, out) }
 }

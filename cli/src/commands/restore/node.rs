@@ -1,7 +1,6 @@
 //! The node on which the command runs, with the options of this run.
 
 use super::args::RestoreArgs;
-use super::failure::failure;
 use super::progress::Watch;
 use crate::base::exit::{Exit, Failure};
 use crate::base::machine::machine_for;
@@ -89,6 +88,6 @@ impl Node {
         let done = work(&mut |event| watch.event(&event));
         watch.finish();
 
-        done.map_err(|error| failure(&error))
+        Ok(done?)
     }
 }

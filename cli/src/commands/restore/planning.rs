@@ -38,9 +38,8 @@ struct RefusedView<'a> {
 /// Reads all copies, reports, and surveys.
 pub(super) fn request(node: &Node) -> Result<(RestoreRequest, Vec<ReportFile>), Failure> {
     let args = &node.args;
-    let read =
-        rt::block_on(RestoreRequest::read(&*node.disk, node.config.clone(), &args.inputs(), host_name()));
-    let (mut request, files) = read.map_err(|error| failure(&error))?;
+    let (mut request, files) =
+        rt::block_on(RestoreRequest::read(&*node.disk, node.config.clone(), &args.inputs(), host_name()))?;
     files.iter().for_each(warn_if_running);
 
     request.quorum = args.quorum;

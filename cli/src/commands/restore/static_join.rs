@@ -2,7 +2,6 @@
 
 use super::broker;
 use super::copies::Copies;
-use super::failure::failure;
 use super::loss::{MissingView, lost_by_join};
 use super::new_dir;
 use super::node::Node;
@@ -32,8 +31,8 @@ pub(super) fn join(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
     };
 
     // The command of a step names the plan of the restore, and that of this command its own.
-    let fit = rt::block_on(FitSummary::read(&*node.disk, &plan.chosen().path));
-    let restored = fit.map_err(|error| failure(&error))?.and_then(|fit| fit.plan);
+    let fit = rt::block_on(FitSummary::read(&*node.disk, &plan.chosen().path))?;
+    let restored = fit.and_then(|fit| fit.plan);
     if node.args.plan.id.is_some() && node.args.plan.id != restored {
         node.check_plan(&plan, out)?;
     }

@@ -2,7 +2,6 @@
 
 use super::args::Action;
 use super::copies::Copies;
-use super::failure::failure;
 use super::node::Node;
 use super::owner::Owner;
 use super::report::print_steps;
@@ -12,7 +11,7 @@ use crate::base::output::{Output, say};
 use crate::base::quoting::absolute;
 use crate::views::findings;
 use kraftlog_io::rt;
-use kraftlog_tools::restore::{FitSummary, LogCopy, old_files};
+use kraftlog_tools::restore::{FitSummary, LogCopy, RestoreError, old_files};
 use serde::Serialize;
 
 #[derive(Serialize)]
@@ -33,10 +32,10 @@ pub(super) fn print_steps_left(
 ) -> Result<Exit, Failure> {
     let Node { args, config, disk, .. } = node;
     let dir = config.metadata_dir();
-    let copy = rt::block_on(LogCopy::read(&**disk, dir)).map_err(|error| failure(&error.into()))?;
-    let old = rt::block_on(old_files(&**disk, dir)).map_err(|error| failure(&error))?;
-    let fit = rt::block_on(FitSummary::read(&**disk, dir)).map_err(|error| failure(&error))?;
-    let missing = rt::block_on(copy.missing_partitions(&**disk, config)).map_err(|error| failure(&error))?;
+    let copy = rt::block_on(LogCopy::read(&**disk, dir)).map_err(RestoreError::Copy)?;
+    let old = rt::block_on(old_files(&**disk, dir))?;
+    let fit = rt::block_on(FitSummary::read(&**disk, dir))?;
+    let missing = rt::block_on(copy.missing_partitions(&**disk, config))?;
     for doubt in copy.report.doubts().chain(&missing) {
         say(format_args!("warning: {}", findings::sentence(doubt)));
     }
