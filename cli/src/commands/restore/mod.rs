@@ -8,7 +8,7 @@
 //!   `doubts_json`: the refusals of the fit;
 //! - `report`: a plan as text or as JSON. Its parts: `copies`, `first_screen` (what comes back), `effects` (what clients
 //!   will see), `transactions`, `taken_back` (the later changes), `loss`, `outlook` (the kind of quorum, and what an old copy costs), `warnings`, `new_dir`, `steps/`, and `wrap`. `steps_left`: the steps for a log that is restored already;
-//! - `progress`: what happens while the engine writes; `owner`: gives new files to the user who runs Kafka.
+//! - `owner`: gives new files to the user who runs Kafka.
 
 mod args;
 mod broker;
@@ -28,7 +28,6 @@ mod node;
 mod outlook;
 mod owner;
 mod planning;
-mod progress;
 mod report;
 mod static_join;
 mod steps;

@@ -1,10 +1,11 @@
 //! The node on which the command runs, with the options of this run.
 
 use super::args::RestoreArgs;
-use super::progress::Watch;
+use super::owner::Owner;
 use crate::base::exit::{Exit, Failure};
 use crate::base::machine::machine_for;
 use crate::base::output::Output;
+use crate::base::progress::bytes_bar;
 use crate::options::config::{read_config, require_resolved_dir};
 use crate::options::plan;
 use crate::options::source::{Opened, Purpose};
@@ -84,9 +85,18 @@ impl Node {
         &self,
         work: impl FnOnce(&mut dyn FnMut(RestoreEvent<'_>)) -> Result<T, RestoreError>,
     ) -> Result<T, Failure> {
-        let mut watch = Watch::new(self.metadata_dir());
-        let done = work(&mut |event| watch.event(&event));
-        watch.finish();
+        let bar = bytes_bar(0);
+        let owner = Owner::of(self.metadata_dir());
+
+        let done = work(&mut |event| match (event, owner) {
+            (RestoreEvent::Copied { bytes, total }, _) => {
+                bar.set_length(total);
+                bar.set_position(bytes);
+            }
+            (RestoreEvent::Created(path), Some(owner)) => owner.give(path),
+            _ => {}
+        });
+        bar.finish_and_clear();
 
         Ok(done?)
     }

@@ -1,5 +1,7 @@
 //! Gives new files to the user who runs Kafka, if the command runs as root.
 
+use crate::base::output::say;
+use crate::base::quoting::quote_path;
 use kraftlog_codecs::names::META_PROPERTIES;
 use kraftlog_core::node::JOINING_IDENTITY;
 use rustix::fs::{AtFlags, CWD, Dir, Gid, Mode, OFlags, Uid, chownat, openat};
@@ -42,12 +44,14 @@ impl Owner {
         rustix::process::geteuid().is_root() && Owner::of(dir).is_none()
     }
 
-    /// Changes the owner of `path` and of everything in it. Links are not followed.
-    ///
-    /// # Errors
-    /// The path that could not be changed.
-    pub(crate) fn give(self, path: &Path) -> Result<(), (PathBuf, io::Errno)> {
-        self.give_in(CWD, path, path)
+    /// Changes the owner of `path` and of everything in it, or prints a warning. Links are not followed.
+    pub(crate) fn give(self, path: &Path) {
+        if let Err((path, error)) = self.give_in(CWD, path, path) {
+            say(format_args!(
+                "warning: could not change the owner of {}: {error}; do this before you start Kafka",
+                quote_path(&path)
+            ));
+        }
     }
 
     /// A directory comes after its content: until then, the new owner cannot put other files there.
