@@ -2,7 +2,6 @@
 
 use super::copies::Copies;
 use super::node::Node;
-use super::owner::Owner;
 use super::planning::{self, Planned};
 use super::report::Report;
 use super::steps::{Situation, own_address};
@@ -28,7 +27,7 @@ pub(super) fn restore(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
 
     let about = situation(node, &plan, &copies, out);
     let risks = plan.risks(&request, &files, now_ms);
-    let report = Report::new(&plan, risks, &copies, &about, &node.args, now_ms);
+    let report = Report::new(&plan, risks, &copies, &about, now_ms);
     if node.args.yes { execute(node, &report, out) } else { print_plan(&report, out) }
 }
 
@@ -38,6 +37,7 @@ fn situation<'a>(node: &'a Node, plan: &'a RestorePlan, copies: &'a Copies, out:
     let endpoint = config.controller_endpoint(&plan.voter().endpoints).filter(|_| !is_static);
 
     Situation {
+        args,
         config,
         config_path: absolute(&args.config),
         cluster_id: plan.cluster_id(),
@@ -48,10 +48,7 @@ fn situation<'a>(node: &'a Node, plan: &'a RestorePlan, copies: &'a Copies, out:
         end: plan.chosen().end,
         epoch: plan.chosen().last_epoch,
         copies: &copies.good,
-        accepts_loss: args.accepts_older_state(),
-        secrets: args.add_scram.len(),
         has_old_files: plan.is_in_place(),
-        belongs_to_root: Owner::new_files_belong_to_root(plan.metadata_dir()),
         command: node.command_of(Some(plan.id()), out),
     }
 }

@@ -3,7 +3,6 @@
 //! The text shortens long lists of names, and so do the sentences in the JSON fields `comesBack` and `lost`. The fields `fit`, `missing`, and
 //! `takenBack` have all names. `surveyStep`, `steps`, and `laterSteps` have the steps.
 
-use super::args::RestoreArgs;
 use super::copies::{BadCopy, Copies, KnownCopy};
 use super::first_screen;
 use super::loss::{MissingView, missing_lines};
@@ -32,7 +31,6 @@ pub(crate) struct Report<'a> {
     pub(crate) plan: &'a RestorePlan,
     pub(crate) about: &'a Situation<'a>,
     copies: &'a Copies,
-    args: &'a RestoreArgs,
     risks: RestoreRisks,
     steps: Vec<Step>,
     /// The warning about a missing log directory, from the time of the plan.
@@ -78,26 +76,16 @@ impl<'a> Report<'a> {
         risks: RestoreRisks,
         copies: &'a Copies,
         about: &'a Situation<'a>,
-        args: &'a RestoreArgs,
         now_ms: i64,
     ) -> Report<'a> {
-        Report {
-            plan,
-            about,
-            copies,
-            args,
-            risks,
-            steps: steps(about),
-            new_dir: new_dir::warning(plan),
-            now_ms,
-        }
+        Report { plan, about, copies, risks, steps: steps(about), new_dir: new_dir::warning(plan), now_ms }
     }
 
     /// It has the number 0, and a key of its own in JSON, because the other steps work without it.
     fn survey_step(&self, is_json: bool) -> Option<Step> {
         (self.risks.may_be_outdated && self.plan.chosen().may_be_fitted()).then(|| Step {
             is_done_after_restore: true,
-            ..self.about.survey(&self.args.command(is_json, &[]))
+            ..self.about.survey(&self.about.args.command(is_json, &[]))
         })
     }
 
@@ -125,7 +113,7 @@ impl<'a> Report<'a> {
         let time = chosen
             .newest_record_ms
             .map_or_else(String::new, |time| format!(", {}", time_and_age(time, self.now_ms)));
-        let source = if self.args.rebuild {
+        let source = if self.about.args.rebuild {
             format!("no copy. Cluster {} is rebuilt from the disks.", Name(self.plan.cluster_id()))
         } else {
             format!("{}, up to offset {}{time}.", chosen.path.display(), chosen.end - 1)
@@ -181,7 +169,7 @@ impl<'a> Report<'a> {
         print_copies(self.copies, Some(self.plan), self.now_ms, out)?;
 
         let chosen = self.plan.chosen();
-        let is_named = self.args.older_copy.is_some() && self.risks.needs_older_copy;
+        let is_named = self.about.args.older_copy.is_some() && self.risks.needs_older_copy;
         let why = if is_named { "as --older-copy says" } else { "the newest one" };
         out.line(format_args!("Chosen: {} ({why}).", chosen.path.display()))?;
         print_wrapped("Quorum: ", &outlook::quorum(self.plan), out)?;
@@ -235,14 +223,14 @@ impl<'a> Report<'a> {
     fn lost_with_fit(&self, fit: &Fit) -> Vec<String> {
         let mut lost = first_screen::left_behind(fit.report());
 
-        if self.args.rebuild {
+        if self.about.args.rebuild {
             let access = if fit.report().open_topics.is_some() {
                 ""
             } else {
                 " With an authorizer, only super.users can work."
             };
             lost.push(format!("All configs, ACLs, SCRAM users, quotas, and delegation tokens.{access}"));
-        } else if self.args.at.is_some() {
+        } else if self.about.args.at.is_some() {
             let unknown = if self.plan.later_image().is_some() {
                 ""
             } else {
@@ -258,10 +246,14 @@ impl<'a> Report<'a> {
             lost.push(format!("Changes of configs, users, ACLs, and quotas since the copy was made.{known}"));
         }
 
-        let better = if self.args.rebuild {
+        let better = if self.about.args.rebuild {
             self.copies.good.first().map(|copy| &copy.name)
         } else {
-            self.risks.newer_elsewhere.as_ref().filter(|_| self.args.at.is_none()).map(|copy| &copy.name)
+            self.risks
+                .newer_elsewhere
+                .as_ref()
+                .filter(|_| self.about.args.at.is_none())
+                .map(|copy| &copy.name)
         };
         lost.extend(better.map(|name| {
             format!(

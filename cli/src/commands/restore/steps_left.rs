@@ -3,7 +3,6 @@
 use super::args::Action;
 use super::copies::Copies;
 use super::node::Node;
-use super::owner::Owner;
 use super::report::print_steps;
 use super::steps::{Situation, Step, own_address, steps, steps_after_join};
 use crate::base::exit::{Exit, Failure};
@@ -45,6 +44,7 @@ pub(super) fn print_steps_left(
     // Brokers that follow the restored controller need no step.
     let copies = restore.map_or_else(Vec::new, |restore| copies.before(restore.epoch));
     let about = Situation {
+        args,
         config,
         config_path: absolute(&args.config),
         cluster_id: copy.identity.as_ref().and_then(|props| props.cluster_id.as_deref()).unwrap_or_default(),
@@ -55,10 +55,7 @@ pub(super) fn print_steps_left(
         end: restore.map_or(copy.end, |restore| restore.copy_end),
         epoch: restore.map_or(copy.last_epoch, |restore| restore.copy_epoch),
         copies: &copies,
-        accepts_loss: args.accepts_older_state(),
-        secrets: args.add_scram.len(),
         has_old_files: !old.is_empty(),
-        belongs_to_root: Owner::new_files_belong_to_root(dir),
         command: node.command(out),
     };
     let all = if args.action() == Action::Join { steps_after_join(&about) } else { steps(&about) };

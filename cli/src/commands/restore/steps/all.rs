@@ -12,6 +12,7 @@ use super::situation::Situation;
 use super::step::{Step, step};
 use crate::base::quoting::{program, quote, quote_absolute, quote_path};
 use crate::commands::restore::copies::KnownCopy;
+use crate::commands::restore::owner::Owner;
 use crate::views::lists::nodes;
 use kraftlog_codecs::names::METADATA_PARTITION_DIR;
 use kraftlog_core::NodeId;
@@ -171,7 +172,7 @@ impl Situation<'_> {
             format!("Restore node {} on this machine.", self.config.node_id()),
             &[
                 "This is the command that you have run, with --yes.",
-                if self.secrets > 0 {
+                if !self.args.add_scram.is_empty() {
                     "Passwords are not printed: first set each SCRAM_N to the value of its --add-scram."
                 } else {
                     ""
@@ -202,7 +203,7 @@ impl Situation<'_> {
         step(
             title,
             &[
-                &if self.belongs_to_root {
+                &if Owner::new_files_belong_to_root(self.config.metadata_dir()) {
                     format!(
                         "The files in {} belong to root: if Kafka runs as another user, change that first.",
                         self.config.metadata_dir().display()

@@ -5,7 +5,6 @@ use super::situation::Situation;
 use super::step::{Step, step};
 use crate::base::quoting::{program, quote_absolute, quote_path};
 use crate::commands::restore::effects::undeleted;
-use crate::options::plan;
 use crate::views::lists::{counted, nodes};
 use kraftlog_codecs::names::METADATA_PARTITION_DIR;
 use kraftlog_tools::restore::{BROKER_FILE_PREFIX, FitSummary, GUARD_BROKER, SETTINGS_SCRIPT};
@@ -30,8 +29,6 @@ impl Situation<'_> {
     pub(crate) fn join_brokers(&self, fit: &FitSummary) -> Option<Step> {
         let own = self.config.node_id().0;
         let others: Vec<_> = fit.brokers.iter().map(|broker| broker.id).filter(|id| *id != own).collect();
-        let accept = if self.accepts_loss && self.is_static { " --accept-loss" } else { "" };
-        let plan = fit.plan.map_or_else(String::new, |id| format!(" {}", plan::words(id)));
 
         (!others.is_empty()).then(|| {
             step(
@@ -43,10 +40,7 @@ impl Situation<'_> {
                     if fit.has_guard { "A broker with revived partitions cannot register without its join, and logs INVALID_REGISTRATION. Stop it at once: it removes its own *-delete directories. Then run its join, which says how to go on." } else { "" },
                     &format!("Copy {FOLDER}/{BROKER_FILE_PREFIX}ID to the broker with that id, into a folder {FOLDER}. Run there, as root or as the user of Kafka:"),
                 ],
-                vec![
-                    SET_CONFIG.to_owned(),
-                    format!(r#"{} restore -c "$CONFIG" --from {FOLDER} --join{accept}{plan} --yes"#, program()),
-                ],
+                self.join_commands(),
             )
         })
     }

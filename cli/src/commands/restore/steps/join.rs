@@ -52,9 +52,6 @@ impl Situation<'_> {
 
     pub(crate) fn give_restored_log(&self) -> Option<Step> {
         let others = self.joining_voters();
-        let accept = if self.accepts_loss { " --accept-loss" } else { "" };
-        let plan =
-            self.fit.and_then(|fit| fit.plan).map_or_else(String::new, |id| format!(" {}", plan::words(id)));
 
         (!others.is_empty()).then(|| {
             step(
@@ -65,8 +62,19 @@ impl Situation<'_> {
                     "Do not format a controller, and do not let a start script format it: empty controllers can elect each other, and then the cluster has no topics.",
                     "Do not restore there without --join: a second restored log can replace the first one, with all changes since.",
                 ],
-                vec![SET_CONFIG.to_owned(), format!(r#"{} restore -c "$CONFIG" --from {FOLDER} --join{accept}{plan} --yes"#, program())],
+                self.join_commands(),
             )
         })
+    }
+
+    /// For a broker or a controller. Only a controller of a static quorum needs `--accept-loss`.
+    pub(super) fn join_commands(&self) -> Vec<String> {
+        let accept = if self.args.accepts_older_state() && self.is_static { " --accept-loss" } else { "" };
+        let plan =
+            self.fit.and_then(|fit| fit.plan).map_or_else(String::new, |id| format!(" {}", plan::words(id)));
+
+        let join =
+            format!(r#"{} restore -c "$CONFIG" --from {FOLDER} --join{accept}{plan} --yes"#, program());
+        vec![SET_CONFIG.to_owned(), join]
     }
 }

@@ -1,6 +1,7 @@
 //! What the steps of a plan depend on: the restored node, its cluster, and the copies.
 
 use crate::base::quoting::quote;
+use crate::commands::restore::args::RestoreArgs;
 use crate::commands::restore::copies::KnownCopy;
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_core::node::{NodeConfig, StaticVoter};
@@ -10,8 +11,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 /// What the steps depend on.
-#[derive(Debug)]
 pub(crate) struct Situation<'a> {
+    pub(crate) args: &'a RestoreArgs,
     pub(crate) config: &'a NodeConfig,
     /// The server.properties of this node.
     pub(crate) config_path: PathBuf,
@@ -28,18 +29,12 @@ pub(crate) struct Situation<'a> {
     pub(crate) epoch: Epoch,
     /// All known copies that do not follow the restored controller yet.
     pub(crate) copies: &'a [KnownCopy],
-    /// True if the operator has chosen a copy that may be older than the logs of other controllers.
-    pub(crate) accepts_loss: bool,
     /// True if the old files of this node are kept.
     pub(crate) has_old_files: bool,
-    /// True if new files belong to root, because the directories do.
-    pub(crate) belongs_to_root: bool,
     /// True if the restored quorum keeps the voters of `controller.quorum.voters`.
     pub(crate) is_static: bool,
     /// The command that restores.
     pub(crate) command: String,
-    /// The number of passwords for which it has a variable.
-    pub(crate) secrets: usize,
 }
 
 impl Situation<'_> {
