@@ -1,7 +1,8 @@
 //! The copies of the metadata log that `restore` knows, newest first.
 
 use crate::base::clock::time_and_age;
-use crate::base::exit::chain;
+use crate::base::exit::{Failure, chain};
+use crate::base::output::Output;
 use crate::base::table::table;
 use kraftlog_core::Epoch;
 use kraftlog_tools::restore::{LogReport, OwnerRole, ReportFile, RestoreRequest};
@@ -83,8 +84,8 @@ impl Copies {
         self.good.iter().filter(|copy| copy.report.position().0 < epoch).cloned().collect()
     }
 
-    /// A table with a mark at the chosen copy, and what is wrong with the others.
-    pub(crate) fn lines(&self, chosen: Option<&Path>, now_ms: i64) -> Vec<String> {
+    /// Prints a table with a mark at the chosen copy, and what is wrong with the others.
+    pub(crate) fn print(&self, chosen: Option<&Path>, now_ms: i64, out: &mut Output) -> Result<(), Failure> {
         let chosen = chosen.map(|path| path.display().to_string());
         let mut rows =
             vec![["", "NODE", "ROLE", "EPOCH", "END OFFSET", "NEWEST RECORD", "COPY"].map(str::to_owned)];
@@ -108,18 +109,22 @@ impl Copies {
             ]);
         }
 
-        let mut lines = if self.good.is_empty() { Vec::new() } else { table(&rows) };
+        out.line("Copies of the metadata log, newest first:")?;
+        if !self.good.is_empty() {
+            for line in table(&rows) {
+                out.line(format_args!("  {line}"))?;
+            }
+        }
+
         for KnownCopy { name, report, .. } in &self.good {
-            lines.extend(
-                report
-                    .lost_end_offset
-                    .map(|end| format!("{name} is not complete: its log had reached offset {end}")),
-            );
+            if let Some(end) = report.lost_end_offset {
+                out.line(format_args!("  {name} is not complete: its log had reached offset {end}"))?;
+            }
         }
         for bad in &self.bad {
-            lines.push(format!("{} cannot be used: {}", bad.name, bad.problem));
+            out.line(format_args!("  {} cannot be used: {}", bad.name, bad.problem))?;
         }
-        lines
+        out.line("")
     }
 }
 

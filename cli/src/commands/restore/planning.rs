@@ -6,7 +6,6 @@ use super::doubts;
 use super::doubts_json::DoubtView;
 use super::failure::failure;
 use super::node::Node;
-use super::report::print_copies;
 use crate::base::clock::now_ms;
 use crate::base::exit::Failure;
 use crate::base::machine::host_name;
@@ -85,7 +84,7 @@ pub(super) fn plan(
 
 fn print_refused_copies(copies: &Copies, error: &RestoreError, out: &mut Output) -> Result<(), Failure> {
     if !copies.good.is_empty() || !copies.bad.is_empty() {
-        print_copies(copies, None, now_ms(), out)?;
+        copies.print(None, now_ms(), out)?;
     }
 
     let doubts = if let RestoreError::Fit(refusal) = error { &refusal.doubts[..] } else { &[] };

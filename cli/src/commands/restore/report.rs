@@ -166,7 +166,7 @@ impl<'a> Report<'a> {
     }
 
     fn print_copy(&self, out: &mut Output) -> Result<(), Failure> {
-        print_copies(self.copies, Some(self.plan), self.now_ms, out)?;
+        self.copies.print(Some(&self.plan.chosen().path), self.now_ms, out)?;
 
         let chosen = self.plan.chosen();
         let is_named = self.about.args.older_copy.is_some() && self.risks.needs_older_copy;
@@ -374,20 +374,6 @@ impl<'a> Report<'a> {
             command: &self.about.command,
         }
     }
-}
-
-/// Prints the table of all copies.
-pub(crate) fn print_copies(
-    copies: &Copies,
-    plan: Option<&RestorePlan>,
-    now_ms: i64,
-    out: &mut Output,
-) -> Result<(), Failure> {
-    out.line("Copies of the metadata log, newest first:")?;
-    for line in copies.lines(plan.map(|plan| plan.chosen().path.as_path()), now_ms) {
-        out.line(format_args!("  {line}"))?;
-    }
-    out.line("")
 }
 
 /// Prints the steps after the restore if it is done. Otherwise it prints all, but only the titles of those that can wait.
