@@ -251,7 +251,7 @@ impl RestoreArgs {
                 option,
                 choices
                     .iter()
-                    .map(|one| quote(&transaction_text(one.producer_id, one.partition.as_deref())))
+                    .map(|one| quote(&choice_text(one.producer_id, one.partition.as_deref())))
                     .collect(),
             );
         }
@@ -259,7 +259,7 @@ impl RestoreArgs {
             "--choose-replica",
             self.choose_replica
                 .iter()
-                .map(|one| quote(&replica_text(one.broker, one.name.as_deref())))
+                .map(|one| quote(&choice_text(one.broker, one.name.as_deref())))
                 .collect(),
         );
         words.extend(self.read.words());
@@ -280,9 +280,9 @@ impl RestoreArgs {
     }
 }
 
-/// The value of `--choose-replica`.
-pub(super) fn replica_text(broker: i32, name: Option<&str>) -> String {
-    name.map_or(broker.to_string(), |name| format!("{broker}:{name}"))
+/// The value of `--choose-replica`, `--commit-transaction`, and `--abort-transaction`: `ID` or `ID:NAME`.
+pub(super) fn choice_text(id: impl std::fmt::Display, name: Option<&str>) -> String {
+    name.map_or(id.to_string(), |name| format!("{id}:{name}"))
 }
 
 fn replica(text: &str) -> Result<ReplicaChoice, &'static str> {
@@ -292,11 +292,6 @@ fn replica(text: &str) -> Result<ReplicaChoice, &'static str> {
         broker.parse().map_err(|_| "write a broker id, or one with a directory, such as 11:orders-3")?,
         name,
     ))
-}
-
-/// The value of `--commit-transaction` and `--abort-transaction`.
-pub(super) fn transaction_text(producer_id: i64, partition: Option<&str>) -> String {
-    partition.map_or(producer_id.to_string(), |partition| format!("{producer_id}:{partition}"))
 }
 
 fn transaction(text: &str, outcome: TransactionOutcome) -> Result<TransactionChoice, &'static str> {

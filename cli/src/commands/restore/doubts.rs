@@ -1,6 +1,6 @@
 //! Why the fit refuses, with both sides of each doubt and the option that chooses one.
 
-use super::args::{replica_text, transaction_text};
+use super::args::choice_text;
 use super::transactions::fact_lines;
 use crate::base::quoting::{program, quote};
 use crate::views::lists::nodes;
@@ -140,7 +140,7 @@ fn sides(doubt: &Doubt) -> Vec<String> {
         ],
         Doubt::TwoTopics { sides, .. } => sides.iter().map(topic_side).collect(),
         Doubt::OpenTransaction { partition, transaction, facts, .. } => {
-            let value = quote(&transaction_text(transaction.producer_id, Some(partition)));
+            let value = quote(&choice_text(transaction.producer_id, Some(partition)));
             let mut lines = fact_lines(transaction, facts);
             lines.push(format!("--commit-transaction {value}   # consumers get its records"));
             lines.push(format!("--abort-transaction {value}   # consumers with read_committed skip them"));
@@ -197,7 +197,7 @@ fn replica_side(ReplicaSide { broker, name, replica, was_in_sync, .. }: &Replica
 
     format!(
         "--choose-replica {}   # {damage}{in_sync}offsets {} to {}{gap}, committed {committed}, epochs [{epochs}]{}",
-        quote(&replica_text(*broker, Some(name))),
+        quote(&choice_text(*broker, Some(name))),
         replica.log_start,
         replica.end,
         newest(replica.last_batch_ms)

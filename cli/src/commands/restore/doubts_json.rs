@@ -1,6 +1,6 @@
 //! All doubts of a fit as data.
 
-use super::args::{replica_text, transaction_text};
+use super::args::choice_text;
 use kraftlog_tools::offline::OpenTransaction;
 use kraftlog_tools::restore::{Doubt, ReplicaSide, TopicSide, TransactionFacts};
 use serde::Serialize;
@@ -58,7 +58,7 @@ impl DoubtView<'_> {
                 ("diverged", Some(partition), sides.iter().map(of_replica).collect())
             }
             Doubt::OpenTransaction { partition, transaction, .. } => {
-                let value = transaction_text(transaction.producer_id, Some(partition));
+                let value = choice_text(transaction.producer_id, Some(partition));
                 let choices = ["--commit-transaction", "--abort-transaction"]
                     .map(|option| choice(option, value.clone()));
                 ("openTransaction", Some(partition), choices.into())
@@ -101,5 +101,5 @@ fn of_replica(ReplicaSide { broker, name, replica, .. }: &ReplicaSide) -> Choice
         is_in_use: !replica.is_set_aside(),
         last_batch_ms: replica.last_batch_ms,
     };
-    ChoiceView { option: "--choose-replica", value: replica_text(*broker, Some(name)), side: Some(view) }
+    ChoiceView { option: "--choose-replica", value: choice_text(*broker, Some(name)), side: Some(view) }
 }
