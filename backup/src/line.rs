@@ -62,19 +62,12 @@ impl Line {
         self.backups.windows(2).any(|pair| pair[0].cluster != pair[1].cluster)
     }
 
-    /// Leaves out the backups of other clusters, if two signs agree on its own one: that cluster has the highest position, and the most
-    /// backups. With equal numbers, the latest record decides. Otherwise the line stays mixed.
-    pub(crate) fn leave_out_strays(&mut self) {
-        let mut ranks = BTreeMap::<&str, (usize, i64)>::new();
-        for backup in &self.backups {
-            let (count, time_s) = ranks.entry(&backup.cluster).or_default();
-            *count += 1;
-            *time_s = backup.time_s;
-        }
-
+    /// Does so only if one cluster has both the highest position and more than half of the backups. Otherwise the line stays mixed.
+    pub(crate) fn leave_out_other_clusters(&mut self) {
         let Some(own) = self.backups.last().map(|last| last.cluster.clone()) else { return };
-        let own_rank = ranks.remove(own.as_str());
-        if ranks.into_values().max() < own_rank {
+        let own_count = self.backups.iter().filter(|backup| backup.cluster == own).count();
+
+        if 2 * own_count > self.backups.len() {
             self.backups.retain(|backup| backup.cluster == own);
             self.missing.retain(|backup| backup.cluster == own);
         }

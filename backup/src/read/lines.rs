@@ -22,7 +22,7 @@ pub(super) fn readable_lines(
     let latest_s = finished.first().and_then(|line| line.backups.last()).map(|newest| newest.time_s);
     for line in &mut finished {
         let Some(mixed) = store.mixed_line(line) else { continue };
-        line.leave_out_strays();
+        line.leave_out_other_clusters();
 
         // A foreign backup can make the latest line look older than it is.
         let may_be_latest = line.backups.iter().any(|backup| Some(backup.time_s) >= latest_s);

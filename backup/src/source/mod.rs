@@ -121,6 +121,11 @@ impl Source {
         WeakSource(self.named_dir().map_or_else(Weak::new, Arc::downgrade))
     }
 
+    /// `None` for a directory, and for a backup of a sound one.
+    pub(crate) fn unsound_origin(&self) -> Result<Option<UnsoundOrigin>, BackupError> {
+        self.named_dir().map_or(Ok(None), |dir| UnsoundOrigin::read(dir))
+    }
+
     fn named_dir(&self) -> Option<&Arc<NamedDir>> {
         match &self.0 {
             Content::Files(_) => None,

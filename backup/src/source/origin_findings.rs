@@ -3,7 +3,7 @@
 //! The backup leaves the damaged parts out, so its replay does not show this. The archive has a file with one finding in each line instead.
 //! That file also gives it another name than a sound backup of the same records.
 
-use super::Source;
+use super::named_disk::NamedDir;
 use crate::error::{BackupError, at};
 use kraftlog_core::io::Op;
 use std::fs::File;
@@ -23,10 +23,9 @@ pub struct UnsoundOrigin {
     pub findings: Vec<String>,
 }
 
-impl Source {
-    /// `None` for a directory, and for a backup of a sound one.
-    pub(crate) fn unsound_origin(&self) -> Result<Option<UnsoundOrigin>, BackupError> {
-        let Some(dir) = self.named_dir() else { return Ok(None) };
+impl UnsoundOrigin {
+    /// `None` if this unpacked backup is of a sound directory.
+    pub(super) fn read(dir: &NamedDir) -> Result<Option<UnsoundOrigin>, BackupError> {
         let path = dir.local.join(FINDINGS_FILE);
 
         let mut bytes = Vec::new();

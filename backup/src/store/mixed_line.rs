@@ -1,6 +1,6 @@
 //! A line with the backups of several clusters. No writer makes one, but a copy by hand can.
 //!
-//! The offsets and epochs of two clusters cannot be compared. If `Line::leave_out_strays` can tell the own cluster of the line, a reader warns, and
+//! The offsets and epochs of two clusters cannot be compared. If `Line::leave_out_other_clusters` can tell the own cluster of the line, a reader warns, and
 //! takes only its backups. Otherwise it refuses the line.
 //!
 //! The verdict is `not sound`. The retention removes nothing from the line. A writer warns, and continues with the backups of its own

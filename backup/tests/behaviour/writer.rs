@@ -146,6 +146,13 @@ fn a_full_store_loses_only_old_backups_to_make_room_and_survives_each_power_cut(
     assert!(error.is_full(), "{error}");
     assert_eq!(days(&store_on(&disk)).len(), 7);
 
+    // No sound backup makes room for that of a damaged directory.
+    let vote = node.path().join("__cluster_metadata-0/quorum-state");
+    std::fs::write(&vote, "").unwrap();
+    assert!(on_day(&mut keeping(store_on(&disk), 3), &mut node, (8, 8)).unwrap_err().is_full());
+    assert_eq!(days(&store_on(&disk)).len(), 7);
+    std::fs::remove_file(vote).unwrap();
+
     let (sender, crashed) = channel();
     disk.on_step(move |disk, step| sender.send(disk.crash(step.number)).map(|()| None).unwrap());
     let written = on_day(&mut keeping(store_on(&disk), 3), &mut node, (8, 8)).unwrap();
