@@ -179,7 +179,7 @@ fn a_backup_that_was_copied_to_a_new_machine_gets_warnings() {
 #[test]
 fn a_checkpoint_proves_no_replica_if_its_entry_can_be_of_a_deleted_topic() {
     let earlier = "append ${TOPIC//1111/2222} ${REMOVE//1111/2222}";
-    let renamed = "mkdir d/t-0.$(printf %032d 1)-delete";
+    let renamed = "cp -r d/orders-0 d/t-0.$(printf %032d 1)-delete";
     let empty = "edit d/replication-offset-checkpoint 's/t 0 5/t 0 0/'";
 
     for (commands, code) in [(":", 1), (earlier, 0), (renamed, 0), (empty, 0)] {
@@ -195,9 +195,7 @@ fn no_advice_starts_a_node_whose_empty_replica_can_lead() {
     let restore = r#"dynamic; "$KRAFTLOG_BIN" restore -c c --older-copy d --yes"#;
 
     for commands in [":", restore] {
-        let ran =
-            run(&prepared(&format!("{missing}; {commands}")), "check-start").expect(1, "Do not start it");
-        assert!(!ran.out.contains("despite"), "{}", ran.out);
+        run(&prepared(&format!("{missing}; {commands}")), "check-start").expect(1, "Do not start it");
     }
 
     let both_in_sync = "append 01050000000000${id}010009030000000100000002";

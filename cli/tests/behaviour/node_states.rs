@@ -54,6 +54,17 @@ fn leads(place: &Place) -> bool {
         .is_none()
 }
 
+fn restore_with_surveys(place: &Place, options: &str) {
+    for (config, file) in [("c", "1.json"), ("2.properties", "2.json")] {
+        place.write(file, place.run(&["info", "-c", config, "--partitions", "--output", "json"]).out);
+    }
+
+    let plan = run(place, &format!("restore --from 1.json --from 2.json{options}")).expect(0, "").out;
+    for step in [" --plan ", "sed -i"] {
+        place.shell(&printed_command(&plan, step)).expect(0, "");
+    }
+}
+
 #[track_caller]
 fn assert_passes(place: &Place) {
     for command in ["check-start --for kafka", "verify", "info", "repair", "restore --from copy"] {
@@ -125,20 +136,60 @@ fn a_removed_replica_that_can_lead_is_refused_until_it_is_back() {
     }
 }
 
+/// With an empty `orders-0`, Kafka 4.4.0 kept 150 of 200 records, and all after the copy.
+#[test]
+fn each_way_to_empty_a_replica_is_refused_until_it_is_copied_from_the_other_broker() {
+    for (loss, proof) in [
+        ("rm orders-0/*", "recovery-point-offset-checkpoint lists"),
+        ("rm -r orders-0 recovery-point*", "replication-offset-checkpoint lists"),
+        ("mv orders-0 orders-0.$(printf %032d 1)-delete", "lists its records"),
+        ("mv orders-0 orders-0.$(printf %032d 1)-stray; rm *checkpoint", "-stray)"),
+        ("rm -r o* *checkpoint", "n1/data was emptied"),
+    ] {
+        let place = state("pair-stopped");
+        place.shell(&format!("cd n1/data && {loss}")).expect(0, "");
+        says(&place, "check-start", 1, proof).expect(1, "copy its directory here");
+        says(&place, "restore", 5, proof);
+
+        place.shell("cp -rn n2/data/o* n1/data");
+        says(&place, "check-start --strict", 0, "");
+    }
+
+    // The log also has an earlier topic with this name.
+    let place = state("pair-broker-was-down");
+    place.shell("rm -r n1/data/*-delete n1/data/old-0").expect(0, "");
+    says(&place, "check-start", 1, "lists its records");
+}
+
+#[test]
+fn the_advice_of_a_warning_finds_a_lost_move_on_the_other_broker() {
+    let verify = "verify n2/meta n2/data";
+    for name in ["pair-killed-in-create", "pair-killed-in-move-away", "pair-broker-was-down"] {
+        says(&state(name), verify, 0, "");
+    }
+
+    let place = state("pair-log-lacks-move-away");
+    says(&place, "check-start", 0, "kraftlog verify -c CONFIG DIR...");
+    says(&place, verify, 1, "n2/data/new-0").expect(1, "--from SURVEY");
+
+    restore_with_surveys(&place, "");
+    says(&place, verify, 0, "");
+    assert!(!says(&place, "check-start", 0, "").out.contains("creates them empty"));
+}
+
+#[test]
+fn a_voter_that_has_lost_only_a_no_op_record_is_sound() {
+    let place = state("pair-killed-idle");
+    place.shell("truncate -s -72 n1/meta/*/*.log").expect(0, "");
+    says(&place, "verify n2/meta", 0, "NoOp records");
+}
+
 #[test]
 fn the_advised_surveys_end_the_refusal_of_a_lost_disk() {
     let place = state("pair-last-replica-replaced");
     says(&place, "check-start", 1, "\n      kraftlog restore -c CONFIG --from SURVEY\n");
 
-    for (config, file) in [("c", "1.json"), ("2.properties", "2.json")] {
-        place.write(file, place.run(&["info", "-c", config, "--partitions", "--output", "json"]).out);
-    }
-    let plan = run(&place, "restore --from 1.json --from 2.json --lost-directory 7Y--ccnHaK-quvDMBvVXmA")
-        .expect(0, "")
-        .out;
-    for step in [" --plan ", "sed -i"] {
-        place.shell(&printed_command(&plan, step)).expect(0, "");
-    }
+    restore_with_surveys(&place, " --lost-directory 7Y--ccnHaK-quvDMBvVXmA");
     says(&place, "check-start", 0, "fetches them from the other brokers");
 }
 
@@ -180,8 +231,10 @@ fn a_later_leader_epoch_is_proof_for_all_until_a_restore_accepts_it() {
 
     let plan = run(&place, "restore --older-copy copy --yes").expect(0, "").out;
     place.shell(&printed_command(&plan, "sed -i")).expect(0, "");
-    says(&place, "check-start", 0, "n1/data/orders-0");
-    assert!(leads(&place));
+    for _start in 0..2 {
+        says(&place, "check-start", 0, "n1/data/orders-0");
+        assert!(leads(&place));
+    }
 }
 
 #[test]

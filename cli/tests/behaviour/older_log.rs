@@ -269,7 +269,7 @@ fn the_advice_leads_from_the_refusal_to_a_restore_and_the_node_then_leads() {
         add_partition(&quorum, name);
         assert_eq!(refused_partition(&quorum).as_deref(), Some(name));
 
-        quorum.place.run(&["verify", "d1"]).expect(1, "`kraftlog repair` prints");
+        quorum.place.run(&["verify", "d1"]).expect(1, "kraftlog restore -c CONFIG --from DIR");
         let advice = quorum.place.run(&["repair", "-c", "c1"]).out;
         let restore = printed_command(&advice, "--from /PATH/OF/COPY").replace("/PATH/OF/COPY", "copy13");
         quorum.follow_restore(&quorum.place.shell(&restore).expect(0, "").out);

@@ -268,9 +268,7 @@ fn an_only_voter_without_the_folder_of_its_log_is_sent_to_a_restore() {
 
 #[track_caller]
 fn follow_verify_to_a_restore(place: &Place) {
-    place
-        .run(&["verify", "-c", "F"])
-        .expect(1, "restore it from a copy of its log. `kraftlog repair` prints");
+    place.run(&["verify", "-c", "F"]).expect(1, "kraftlog restore -c CONFIG --from DIR");
     let ran = refused(place, &["repair"], &["only the partitions of topics show"]);
 
     let command = ran.out.lines().find(|line| line.ends_with("--from /PATH/OF/COPY")).unwrap();

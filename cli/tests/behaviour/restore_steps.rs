@@ -90,7 +90,7 @@ fn a_node_that_is_also_a_broker_looks_for_stray_partitions_in_its_own_directorie
     place.unpack("single-node-4.4.0/two-runs", "early");
     place.shell("chmod -R u+w d1; rm -r d1/__cluster_metadata-0").expect(0, "");
     let plan = json(&place, &["--older-copy", "early"]);
-    place.run(&["restore", "-c", "F", "--from", "early"]).expect(5, "last-0");
+    place.run(&["restore", "-c", "F", "--from", "early"]).expect(0, "last-0");
 
     let stray = "d1/last-0.0123456789abcdef0123456789abcdef-stray";
     std::fs::rename(place.path("d1/last-0"), place.path(stray)).unwrap();

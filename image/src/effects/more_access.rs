@@ -2,13 +2,14 @@
 
 use super::access::{Access, AccessRequest, HostRange, access};
 use super::acl_index::{AclIndex, Scope};
-use crate::{Acl, Image};
+use crate::image::Image;
+use crate::security::Acl;
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
 
 /// The codes of Kafka's operations.
 const OPERATIONS: RangeInclusive<i8> = 3..=15;
-/// Limits the time for a change of many overlapping ACLs.
+/// Limits the time for a change of many overlapping ACLs. A request that only a later example has is not found.
 const EXAMPLES_MAX: usize = 10_000;
 
 /// True if a request is found that `image` grants, and none of the one or two `ends`. Both values of `allow.everyone.if.no.acl.found` count.
@@ -71,7 +72,7 @@ fn only_in<'a>(image: &'a Image, other: &'a Image) -> impl Iterator<Item = &'a A
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Replayer;
+    use crate::replay::Replayer;
     use kraftlog_codecs::metadata::{
         AccessControlEntryRecord, MetadataRecord, RemoveAccessControlEntryRecord,
     };

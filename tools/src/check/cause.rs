@@ -14,9 +14,10 @@ use std::path::PathBuf;
 const WITH_SURVEYS: &str = "stop all brokers, survey each, and give all these files to a restore:\n      \
     kraftlog info -c CONFIG --partitions --output json > SURVEY\n      \
     kraftlog restore -c CONFIG --from SURVEY";
-const MAY_HAVE_MOVED: &str = ".\n    \
-    If you have put an older log here, it may lack their move to another broker, and a start loses their records. First compare it with the log of that broker:\n      \
-    kraftlog verify -c CONFIG DIR";
+const WITH_OTHER_BROKERS: &str = ".\n    \
+    If you have removed them, do not start the node without them: as an empty leader, it makes other replicas remove their records.\n    \
+    If you have put an older log here, it may lack their move to another broker, and a start loses their records. First stop that broker, and name all its log directories here:\n      \
+    kraftlog verify -c CONFIG DIR...";
 const FROM_A_COPY: &str = "get the metadata log from another node or a backup (`kraftlog repair` shows how); if the quorum is lost, use `kraftlog restore`";
 
 /// What a check has found. The message names the place and the next step, and can have several lines.
@@ -104,8 +105,8 @@ pub enum Cause {
     #[error("the metadata does not have the topics of {count} partition(s), such as {}; if this log leads, Kafka renames their directories to *-stray\n  \
         likely cause: the log is lost or an older copy, or these directories are left over from a deleted topic or another cluster\n  \
         next step: if you know that they are left over, move them out of the log directories, and keep them.\n    \
-        Otherwise the node needs a newer log, from a running leader or from a copy. This shows how:\n      \
-        kraftlog repair -c CONFIG", first.display())]
+        Otherwise this log must not lead. On an only voter, this lists the partitions, and shows how to get a newer log:\n      \
+        kraftlog verify -c CONFIG", first.display())]
     TopicsLost { first: PathBuf, count: usize },
     #[error("no log directory has {count} partition(s) whose only replica is this node, such as {}; Kafka starts without their records\n  \
         likely cause: a disk was replaced or is not mounted, or their directories were removed\n  \
@@ -130,7 +131,7 @@ pub enum Cause {
     #[error("no log directory has {count} partition(s) that the metadata log assigns to this node, such as {}; Kafka creates them empty\n  \
         likely cause: the node stopped while it created them, which loses nothing\n  \
         next step: none if they are new. If they had records, check log.dirs and the mounted disks before the start{}",
-        first.escape_debug(), if *has_other_brokers { MAY_HAVE_MOVED } else { "" })]
+        first.escape_debug(), if *has_other_brokers { WITH_OTHER_BROKERS } else { "" })]
     #[non_exhaustive]
     PartitionsMissingOrMoved { first: String, count: usize, has_other_brokers: bool },
     /// The same, after a restore in a cluster with other brokers.
@@ -145,7 +146,8 @@ pub enum Cause {
         this node can become its leader without any record, and the other replicas then remove theirs. Do not start it\n  \
         likely cause: a disk has failed or is not mounted, or the directory of a replica was removed\n  \
         next step: bring that disk or directory back; check log.dirs and the mounts.\n    \
-        If it is lost, {WITH_SURVEYS}", first.escape_debug())]
+        If it is lost, and the partition has two replicas, stop the other broker, and copy its directory here.\n    \
+        Otherwise {WITH_SURVEYS}", first.escape_debug())]
     #[non_exhaustive]
     EmptyReplicaMayLead { first: String, count: usize, proof: String },
     /// As `EmptyReplicaMayLead`, on a node whose log need not be the newest one.

@@ -7,7 +7,7 @@ use crate::offline::NodeReport;
 use crate::offline::fit_file::empty_partitions;
 use crate::offline::judge::partitions::{partition_findings, unknown_partitions};
 use crate::offline::missing_replicas::{BrokerDisks, MissingReplica, has_other_brokers};
-use kraftlog_core::internal::{Eligibility, Lack, Standing, Trace};
+use kraftlog_core::internal::{Eligibility, Standing, Trace};
 use kraftlog_core::node::{Ensemble, NodeConfig, OfflineDir, ProcessRole};
 use kraftlog_io::{Disk, IoError};
 use std::mem::discriminant;
@@ -21,10 +21,9 @@ pub(super) async fn check(
     report: &NodeReport,
 ) -> Result<Vec<Finding>, IoError> {
     let empty_after_fit = empty_partitions(disk, report).await;
-    let standing = if empty_after_fit.is_some() || report.history.ends_with_restore() {
-        Standing::Restored
-    } else if log.is_only_voter(config.node_id()) {
-        Standing::Leads
+    let is_just_restored = empty_after_fit.is_some() || report.history.ends_with_restore();
+    let standing = if is_just_restored || log.is_only_voter(config.node_id()) {
+        Standing::of_leader(report.history.position().0)
     } else {
         Standing::Follows
     };
@@ -39,7 +38,7 @@ pub(super) async fn check(
         let mut missing =
             BrokerDisks::read(disk, config, ensemble, offline).await.missing(disk, report, image).await?;
         missing.retain(|replica| empty_after_fit.as_ref().is_none_or(|empty| !empty.contains(&replica.name)));
-        findings.extend(of_missing(missing, standing, has_other_brokers(image, config)));
+        findings.extend(of_missing(missing, standing, is_just_restored, has_other_brokers(image, config)));
     }
     Ok(findings)
 }
@@ -50,13 +49,13 @@ async fn of_unknown(disk: &dyn Disk, log: &NodeReport, standing: Standing) -> Re
 
     // One of several voters may become the leader, too.
     let lost =
-        Vec::from_iter(unknown.iter().filter(|one| one.lack <= Lack::Topic && one.refuses(Standing::Leads)));
+        Vec::from_iter(unknown.iter().filter(|one| one.lack.is_of_topic() && one.refuses(Standing::Leads)));
     if let Some(first) = lost.first() {
         let cause = Cause::TopicsLost { first: first.path.clone(), count: lost.len() };
         findings.push(Finding::both(effect(first.refuses(standing)), cause));
     }
 
-    if standing == Standing::Restored || (standing == Standing::Leads && lost.is_empty()) {
+    if log.history.ends_with_restore() || (standing != Standing::Follows && lost.is_empty()) {
         for finding in partition_findings(&unknown, log, standing) {
             findings.push(Finding::both(effect(finding.forbids_start()), Cause::Judged(Box::new(finding))));
         }
@@ -65,7 +64,12 @@ async fn of_unknown(disk: &dyn Disk, log: &NodeReport, standing: Standing) -> Re
 }
 
 /// One finding for each cause. A refusal stands alone, because the warnings allow a start.
-fn of_missing(mut missing: Vec<MissingReplica>, standing: Standing, has_other_brokers: bool) -> Vec<Finding> {
+fn of_missing(
+    mut missing: Vec<MissingReplica>,
+    standing: Standing,
+    is_just_restored: bool,
+    has_other_brokers: bool,
+) -> Vec<Finding> {
     let refuses = missing.iter().any(|replica| replica.refuses(standing));
     missing.retain(|replica| replica.refuses(standing) == refuses);
 
@@ -78,7 +82,7 @@ fn of_missing(mut missing: Vec<MissingReplica>, standing: Standing, has_other_br
             (Eligibility::NotEligible, _) | (Eligibility::OneOfSeveral, Some((Trace::DiskReplaced, _))) => {
                 Cause::FollowersMissing { first, count }
             }
-            (_, None) if standing == Standing::Restored && has_other_brokers => {
+            (_, None) if is_just_restored && has_other_brokers => {
                 Cause::PartitionsMissingAfterRestore { first, count }
             }
             (_, None) => Cause::PartitionsMissingOrMoved { first, count, has_other_brokers },

@@ -86,8 +86,9 @@ impl fmt::Display for Remedy {
             Remedy::Restore => {
                 "do not start the node yet.\n\
                  If you know that these partitions are left over, move their directories out of the log directories, and keep them.\n\
-                 Otherwise restore the node from a newer copy of its log, or with surveys; `kraftlog repair` prints the steps:\n  \
-                 kraftlog restore -c CONFIG --from DIR"
+                 Otherwise restore the node from a newer copy of its log:\n  \
+                 kraftlog restore -c CONFIG --from DIR\n\
+                 If no copy has these partitions, a restore with surveys adds them; see --partitions in `kraftlog info --help`"
             }
             Remedy::Nothing => "none",
             Remedy::RepairLater => "look at the other findings and notes first; then `kraftlog repair` corrects this, too",

@@ -4,7 +4,7 @@ use super::chain::Chain;
 use super::judge::kafka_files::read_offsets;
 use super::report::NodeReport;
 use kraftlog_codecs::metadata::MetadataRecord;
-use kraftlog_codecs::names::PartitionDir;
+use kraftlog_codecs::names::{Name, PartitionDir, PartitionDirState};
 use kraftlog_codecs::offsets_file::{HIGH_WATERMARKS, RECOVERY_POINTS};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::internal::{Eligibility, Mismatch, Standing, TopicId, Trace, partition_names};
@@ -21,15 +21,23 @@ type Key = (String, i32);
 #[derive(Default)]
 pub(crate) struct BrokerDisks {
     node: i32,
-    /// Those of the disks on which a broker has run can be unknown.
+    /// The directory id of each disk. `None` if a used disk has none.
     ids: Vec<Option<Uuid>>,
-    /// The topic ids of the directories with this name that are in use. It is empty if all of them were set aside.
-    dirs: HashMap<Key, Vec<Option<Uuid>>>,
+    /// The data disks that have nothing of a broker, by their ids.
+    empty: HashMap<Uuid, PathBuf>,
+    /// The directories with segments, also those that were set aside, or are of an earlier topic with this name.
+    dirs: HashMap<Key, Vec<Directory>>,
     /// A checkpoint with an offset above zero for each partition.
     listed: HashMap<Key, PathBuf>,
     /// A disk on which no broker has run.
     new_disk: Option<PathBuf>,
     has_unreadable: bool,
+}
+
+struct Directory {
+    path: PathBuf,
+    state: PartitionDirState,
+    topic_id: Option<Uuid>,
 }
 
 pub(crate) struct MissingReplica {
@@ -69,21 +77,31 @@ impl BrokerDisks {
                 Err(_) => disks.has_unreadable = true,
             }
         }
+
+        // A copy of only the metadata, as in a drill, looks like an emptied disk.
+        disks.empty.retain(|_, dir| dir != config.metadata_dir());
         disks
     }
 
     async fn add(&mut self, disk: &dyn Disk, dir: &Path, id: Option<Uuid>, names: &[String]) {
         if names.is_empty() && matches!(disk.stat(&dir.join(RECOVERY_POINTS)).await, Ok(None)) {
             self.new_disk = Some(dir.to_path_buf());
+            self.empty.extend(id.map(|id| (id, dir.to_path_buf())));
             return self.ids.extend(id.map(Some));
         }
         self.ids.push(id);
 
         for name in names {
-            let Some(partition) = PartitionDir::parse(name) else { continue };
-            let ids = self.dirs.entry((partition.topic.to_owned(), partition.partition)).or_default();
-            if !partition.state.is_set_aside() {
-                ids.push(TopicId::read(disk, &dir.join(name)).await.ok().and_then(TopicId::known));
+            let path = dir.join(name);
+            if let Some(PartitionDir { topic, partition, state, .. }) = PartitionDir::parse(name)
+                && may_have_segments(disk, &path).await
+            {
+                let topic_id = TopicId::read(disk, &path).await.ok().and_then(TopicId::known);
+                self.dirs.entry((topic.to_owned(), partition)).or_default().push(Directory {
+                    path,
+                    state,
+                    topic_id,
+                });
             }
         }
 
@@ -107,19 +125,17 @@ impl BrokerDisks {
         for topic in image.topics().iter() {
             for partition in topic.partitions().filter(|one| one.replicas.contains(self.node)) {
                 let key = (topic.name().to_owned(), partition.id);
-                let exists = self.dirs.get(&key).is_some_and(|ids| may_contain(ids, topic.id()));
+                let mut in_use = self.dirs_of(&key).filter(|dir| !dir.state.is_set_aside());
+                let exists = in_use.any(|dir| dir.topic_id.is_none_or(|id| id == topic.id()));
                 let lost_disk = self.lost_disk(&partition);
                 if exists || (self.has_unreadable && lost_disk.is_some()) {
                     continue;
                 }
 
-                let listed = self.listed.get(&key);
-                let listed =
-                    listed.map(|path| (Trace::Checkpoint, format!("{} lists its records", path.display())));
                 missing.push(MissingReplica {
                     name: format!("{}-{}", topic.name(), partition.id),
                     eligibility: self.eligibility(&partition),
-                    trace: listed.or(lost_disk),
+                    trace: self.file_of(&key, topic.id()).map(|words| (Trace::File, words)).or(lost_disk),
                 });
             }
         }
@@ -127,15 +143,32 @@ impl BrokerDisks {
         Ok(missing)
     }
 
-    /// A checkpoint has no topic ids, and is written only now and then. So its entry can be of a deleted topic with the same name.
+    fn dirs_of(&self, key: &Key) -> impl Iterator<Item = &Directory> {
+        self.dirs.get(key).into_iter().flatten()
+    }
+
+    /// Names a file that shows that this replica has existed.
+    fn file_of(&self, key: &Key, topic_id: Uuid) -> Option<String> {
+        let is_own = |dir: &Directory| dir.topic_id == Some(topic_id);
+        if let Some(stray) =
+            self.dirs_of(key).find(|dir| is_own(dir) && dir.state == PartitionDirState::Stray)
+        {
+            return Some(format!("a start has renamed it to {}", stray.path.display()));
+        }
+
+        // A checkpoint has no topic ids, so its entry can be of a deleted topic with the same name.
+        let checkpoint = self.listed.get(key).filter(|_| self.dirs_of(key).all(is_own))?;
+        Some(format!("{} lists its records", checkpoint.display()))
+    }
+
+    /// Kafka removes a deleted partition from the recovery points at once. Its high watermark can stay longer than its directory.
     async fn forget_earlier_topics(
         &mut self,
         disk: &dyn Disk,
         log: &NodeReport,
         image: &Image,
     ) -> Result<(), IoError> {
-        self.listed.retain(|key, _| !self.dirs.contains_key(key));
-        if self.listed.is_empty() {
+        if self.listed.keys().all(|key| self.dirs.contains_key(key)) {
             return Ok(());
         }
 
@@ -149,7 +182,7 @@ impl BrokerDisks {
             }
         });
         read.await?;
-        self.listed.retain(|(topic, _), _| !reused.contains(topic));
+        self.listed.retain(|(topic, _), path| path.ends_with(RECOVERY_POINTS) || !reused.contains(topic));
         Ok(())
     }
 
@@ -172,11 +205,15 @@ impl BrokerDisks {
         let mut assigned = partition.replicas.iter().zip(partition.directories.iter());
         let id = assigned.find(|(node, _)| *node == self.node).map_or(Uuid::ZERO, |(_, id)| id);
 
-        // No record names the disk before metadata.version 3.7, or before the broker has chosen one.
+        if let Some(dir) = self.empty.get(&id) {
+            return Some((Trace::DiskRemoved, format!("its disk {} was emptied", dir.display())));
+        }
+
+        // No record names the disk before metadata.version 3.7, where the id is zero, or before the broker has created the replica.
         let is_lost = if id.is_reserved_directory() && id != Uuid::LOST_DIR {
-            self.new_disk.is_some() || self.has_unreadable
+            (id == Uuid::ZERO && self.new_disk.is_some()) || self.has_unreadable
         } else {
-            !may_contain(&self.ids, id)
+            self.ids.iter().all(|other| other.is_some_and(|other| other != id))
         };
         is_lost.then(|| match &self.new_disk {
             Some(dir) => (Trace::DiskReplaced, format!("its disk is gone, and {} is empty", dir.display())),
@@ -185,6 +222,7 @@ impl BrokerDisks {
     }
 }
 
-fn may_contain(ids: &[Option<Uuid>], wanted: Uuid) -> bool {
-    ids.iter().any(|id| id.is_none_or(|id| id == wanted))
+async fn may_have_segments(disk: &dyn Disk, dir: &Path) -> bool {
+    let Ok(entries) = disk.list(dir).await else { return true };
+    entries.iter().any(|entry| matches!(Name::parse(&entry.name), Name::Segment(_)))
 }

@@ -60,7 +60,7 @@ pub(super) async fn compare(
 
     // A directory that was only formatted has no log.
     let own = request.own_copy().filter(|own| own.has_metadata);
-    let has_lost_log = own.is_none_or(|own| own.lost_end.is_some());
+    let has_lost_log = own.is_none_or(|own| own.loss().is_some());
     let standing =
         if has_lost_log && has_other_brokers(&image, config) { Standing::Replaces } else { Standing::Leads };
 
@@ -83,7 +83,7 @@ pub(super) async fn compare(
     Ok(findings)
 }
 
-/// True if a restore has put this log here, and has had more to judge by: surveys, or the old log of the node.
+/// True if an earlier restore wrote this log, and had checked it with surveys or with the old log of the node.
 async fn is_repetition(
     disk: &dyn Disk,
     chosen: &LogCopy,

@@ -17,7 +17,7 @@ that only one of them has. Nor is one named if all logs have a damaged epoch (Wr
 
 const JSON: &str = "\
 With --output json, the result has `verdict`, `directories`, `comparisons`, and `newest`. Each directory has its `path`, `verdict`, ids, \
-`log`, `findings`, and `notes`. Each finding or note has `name`, `verdict`, `file`, `position`, `offset`, `expected`, `found`, and `nextStep`. \
+`log`, `findings`, and `notes`. Each finding or note has `name`, `verdict`, `file`, `position`, `offset`, `expected`, `found`, `nextStep`, and at times `cause`. \
 With -c, a stopped only voter has `confirmedBy` if the log of another node ends with the same record.";
 
 pub(super) fn text() -> String {

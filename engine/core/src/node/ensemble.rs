@@ -279,7 +279,7 @@ impl IdentityError {
                  use another one there; nothing was changed"
                     .to_owned(),
             ],
-IdentityError::SameDirectory { .. } => vec![USE_ONE_NAME.to_owned()],
+            IdentityError::SameDirectory { .. } => vec![USE_ONE_NAME.to_owned()],
             IdentityError::ReservedDirectoryId { .. } => {
                 vec!["the first 100 ids have a special meaning in Kafka; nothing was changed".to_owned()]
             }

@@ -1,10 +1,12 @@
 //! The one rule for a metadata log that does not match the partitions of its node: proof refuses, and suspicion warns.
 //!
 //! Proof is a file that shows records which a start would lose. What a crash or a usual repair can leave is never proof. A broker creates,
-//! renames, and removes the directories of partitions only after the log has the change, so a crash can leave them behind the log, but not
-//! ahead of it.
+//! renames, and removes the directories of partitions only after the log has the change, so a crash can leave them behind the log. They are
+//! ahead of the log of a leader only if that has lost committed records.
 //!
 //! `Member` and the tools find the mismatches, and [`Mismatch::refuses`] decides for all of them. No I/O.
+
+use crate::values::ids::Epoch;
 
 /// A restore skips at least this many epochs. Elections do not.
 pub const RESTORE_EPOCH_DISTANCE: i32 = 1_000_000;
@@ -16,13 +18,13 @@ pub enum Standing {
     Follows,
     /// The cluster continues from it, as from the log of an only voter.
     Leads,
-    /// The same, after a restore. The operator has accepted its age.
+    /// The same, if it has ever been restored. A restore can leave later leader epochs in the partitions.
     Restored,
     /// A copy that is to replace the lost log of a node, in a cluster with other brokers. Such copies are often old.
     Replaces,
 }
 
-/// What a log lacks of a partition that has a directory on its node.
+/// What a log lacks of a partition that has a directory on its node. The order is that of messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Lack {
     /// The log has no records at all.
@@ -44,9 +46,9 @@ pub enum Lack {
 /// What shows that a missing replica has existed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Trace {
-    /// An offset checkpoint has an offset above zero for it.
-    Checkpoint,
-    /// Its disk is gone.
+    /// An offset checkpoint lists its records, or it was renamed to `*-stray`.
+    File,
+    /// Its disk is gone, or was emptied.
     DiskRemoved,
     /// Its disk is gone, and the node has a new one.
     DiskReplaced,
@@ -73,6 +75,25 @@ pub enum Mismatch {
     Unknown { lack: Lack, has_records: bool },
     /// The log assigns a replica to the node, and no log directory has it.
     Missing { trace: Option<Trace>, eligibility: Eligibility },
+}
+
+impl Standing {
+    /// For a log from which the cluster continues, and whose last record has this epoch.
+    pub fn of_leader(last_epoch: Epoch) -> Standing {
+        if last_epoch.0 >= RESTORE_EPOCH_DISTANCE { Standing::Restored } else { Standing::Leads }
+    }
+}
+
+impl Lack {
+    /// True if the log does not have the topic.
+    pub fn is_of_topic(self) -> bool {
+        matches!(self, Lack::Everything | Lack::Topic)
+    }
+
+    /// True if the log lacks only a leader epoch. A start sets each other unknown partition aside.
+    pub fn is_of_epoch(self) -> bool {
+        matches!(self, Lack::Epoch | Lack::EpochOfOnlyReplica)
+    }
 }
 
 impl Mismatch {

@@ -95,7 +95,7 @@ impl UnknownPartitions {
     }
 
     /// True if the records so far explain each directory.
-    pub fn is_empty(&self) -> bool {
+    pub fn are_all_explained(&self) -> bool {
         self.dirs.iter().all(|dir| self.lack(dir).is_none())
     }
 

@@ -8,10 +8,10 @@ use super::member::Member;
 use crate::bootstrap::HistoryError;
 use crate::error::EngineError;
 use crate::log::replay::Replayed;
-use crate::node::mismatch::{RESTORE_EPOCH_DISTANCE, Standing};
+use crate::node::mismatch::Standing;
 use crate::node::unknown_partitions::UnknownPartitions;
 use crate::sync::on_lane::on_lane;
-use crate::values::ids::{Epoch, Offset};
+use crate::values::ids::Offset;
 use crate::values::target::target;
 use kraftlog_codecs::metadata::MetadataRecord;
 
@@ -24,14 +24,14 @@ impl Member {
         });
         let mut unknown = found.await?.unwrap_or_default();
 
-        if !unknown.is_empty() {
+        if !unknown.are_all_explained() {
             self.visit_records(None, |record| unknown.apply(record)).await?;
         }
-        if !unknown.is_empty() {
+        if !unknown.are_all_explained() {
             self.visit_records(Some(self.ends().start), |record| unknown.apply_history(record)).await?;
         }
 
-        let (ends, standing) = (self.ends(), self.standing());
+        let (ends, standing) = (self.ends(), Standing::of_leader(self.log().last_epoch()));
         let unknown = unknown.finish(ends.start..ends.end);
         if let Some(proof) = unknown.iter().find(|partition| partition.refuses(standing)) {
             return Err(QuorumError::LostLog { partition: proof.path.clone() }.into());
@@ -40,17 +40,6 @@ impl Member {
             tracing::warn!(target: target!(), first = %first.path.display(), count = unknown.len(), "the metadata log does not explain some partitions; a crash can cause this, but if the log is an older copy, stop the node and run `kraftlog verify`");
         }
         Ok(())
-    }
-
-    fn standing(&self) -> Standing {
-        let last = self.log().last_epoch().0;
-        let before = self.log().end_offset_for_epoch(Epoch(last.saturating_sub(1))).epoch.0;
-
-        if last.saturating_sub(before) >= RESTORE_EPOCH_DISTANCE {
-            Standing::Restored
-        } else {
-            Standing::Leads
-        }
     }
 
     /// Reads from this offset, or from the newest snapshot, to the end of the log.

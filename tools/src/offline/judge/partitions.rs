@@ -1,6 +1,6 @@
-//! The partitions in the log directories of a node. Each one proves that the metadata log had assigned it to this node.
+//! The findings for partitions that the metadata log of their node does not explain.
 //!
-//! For example, `orders-0` exists, but neither the log nor a snapshot has a topic with its id. On an only voter, that is `LostRecords`. The open of a
+//! For example, `orders-0` has records, but neither the log nor a snapshot has a topic with its id. On an only voter, that is `LostRecords`. The open of a
 //! log does not look at partitions, so it does not find a loss that no other file shows. The engine's `Mismatch` decides what is only a note.
 
 use super::identity::Ids;
@@ -60,7 +60,7 @@ pub(super) async fn check_partitions(disk: &dyn Disk, report: &mut NodeReport) -
     }
 
     let unknown = unknown_partitions(disk, report, &report.compared_dirs, report.node_id).await?;
-    let standing = if is_restored { Standing::Restored } else { Standing::Leads };
+    let standing = Standing::of_leader(report.history.position().0);
     for finding in partition_findings(&unknown, report, standing) {
         // The restored log is the one that the operator has asked for.
         report.add(if is_restored && !finding.is_note() { finding.as_note(AFTER_RESTORE) } else { finding });
@@ -77,10 +77,10 @@ pub(crate) async fn unknown_partitions(
 ) -> Result<Vec<UnknownPartition>, IoError> {
     let mut unknown = UnknownPartitions::in_dirs(disk, dirs, node).await;
 
-    if !unknown.is_empty() {
+    if !unknown.are_all_explained() {
         Chain::newest(disk, log).await?.records(disk, |_, record| unknown.apply(&record)).await?;
     }
-    if !unknown.is_empty() {
+    if !unknown.are_all_explained() {
         Chain::new(None, log.kept_runs()).records(disk, |_, record| unknown.apply_history(&record)).await?;
     }
 
@@ -94,13 +94,14 @@ pub(crate) fn partition_findings(
     log: &NodeReport,
     standing: Standing,
 ) -> Vec<Finding> {
-    let groups = unknown.chunk_by(|one, next| (one.lack < Lack::Epoch) == (next.lack < Lack::Epoch));
+    let groups = unknown.chunk_by(|one, next| one.lack.is_of_epoch() == next.lack.is_of_epoch());
     groups.map(|group| finding(group, log, standing)).collect()
 }
 
 fn finding(all: &[UnknownPartition], log: &NodeReport, standing: Standing) -> Finding {
     let proof = all.iter().find(|partition| partition.refuses(standing));
     let first = proof.unwrap_or(&all[0]);
+    let is_just_restored = standing == Standing::Restored && log.history.ends_with_restore();
 
     let expected = match first.lack {
         Lack::Everything | Lack::Topic => "the topic of the partition",
@@ -123,38 +124,37 @@ fn finding(all: &[UnknownPartition], log: &NodeReport, standing: Standing) -> Fi
     };
     let remedy = match first.lack {
         Lack::Epoch => Remedy::Operator(FOR_LATER_EPOCH),
-        _ if standing == Standing::Restored => Remedy::Operator(AFTER_RESTORE),
+        _ if is_just_restored => Remedy::Operator(AFTER_RESTORE),
         // A repair takes records from a copy only up to an offset that a file names. A hint is enough: the repair then verifies its result.
         _ if log.reached.is_some() => Remedy::Copy,
         _ => Remedy::Restore,
     };
 
     let expected = format!("{expected} {}", first.path.display());
-    let lost = Finding::new(Kind::LostRecords, &log.part_dir, expected, found(all, standing));
+    let lost = Finding::new(Kind::LostRecords, &log.part_dir, expected, found(all, is_just_restored));
     let lost = Finding { cause: Some(cause), remedy, ..lost };
     if proof.is_some() { lost } else { lost.as_note(FOR_SUSPICION) }
 }
 
-fn found(all: &[UnknownPartition], standing: Standing) -> String {
-    let (without_topic, others) = all.split_at(all.partition_point(|one| one.lack <= Lack::Topic));
-    let not_assigned = format!("does not assign to this node: {}", list(others, standing));
+fn found(all: &[UnknownPartition], shows_all_paths: bool) -> String {
+    let (without_topic, others) = all.split_at(all.partition_point(|one| one.lack.is_of_topic()));
+    let not_assigned = format!("does not assign to this node: {}", list(others, shows_all_paths));
 
-    if all[0].lack >= Lack::Epoch {
+    if all[0].lack.is_of_epoch() {
         format!("a log that lacks it, for {} partition(s)", all.len())
     } else if without_topic.is_empty() {
         format!("a log that {not_assigned}")
     } else {
         let count = HashSet::<_>::from_iter(without_topic.iter().map(|one| one.topic_id)).len();
         let more = if others.is_empty() { String::new() } else { format!(", which also {not_assigned}") };
-        format!("a log without {count} such topic(s) for {}{more}", list(without_topic, standing))
+        format!("a log without {count} such topic(s) for {}{more}", list(without_topic, shows_all_paths))
     }
 }
 
 /// After a restore, the operator needs all paths, to move them.
-fn list(partitions: &[UnknownPartition], standing: Standing) -> String {
-    let is_whole = standing == Standing::Restored;
-    let shown = partitions.iter().take(if is_whole { usize::MAX } else { NAMES_MAX }).map(|one| {
-        let name = one.path.file_name().filter(|_| !is_whole).map_or(one.path.as_path(), Path::new);
+fn list(partitions: &[UnknownPartition], shows_all_paths: bool) -> String {
+    let shown = partitions.iter().take(if shows_all_paths { usize::MAX } else { NAMES_MAX }).map(|one| {
+        let name = one.path.file_name().filter(|_| !shows_all_paths).map_or(one.path.as_path(), Path::new);
         name.display().to_string()
     });
 

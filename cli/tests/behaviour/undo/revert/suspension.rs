@@ -180,17 +180,15 @@ fn a_very_short_retention_has_its_unit_in_the_plan() {
 }
 
 #[test]
-fn a_script_of_the_first_release_needs_the_id_of_its_cluster_and_of_a_plan() {
+fn a_script_of_the_first_release_needs_the_id_of_its_cluster_and_gets_a_warning() {
     let cluster = Cluster::suspended(1);
     let line = "kafka-configs.sh \"$@\" --alter --topic t1 --add-config 'retention.ms=5' || failed=1\n";
     cluster.place.write("script", line);
 
     cluster.end("--yes", 5, "name the cluster with --cluster-id");
-    let refused = cluster.end(&format!("--cluster-id {ID} --yes"), 5, "nothing proves that");
     cluster.assert_is_back();
 
-    let plan = cluster.place.shell(refused.err.lines().last().unwrap()).expect(0, "check each value");
-    cluster.follow(&plan, "To apply", "").expect(0, "1 change done");
+    cluster.end(&format!("--cluster-id {ID} --yes"), 0, "nothing proves that").expect(0, "1 change done");
 }
 
 /// After this status, the script tries `kafka-configs.sh`.
