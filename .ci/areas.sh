@@ -24,7 +24,7 @@ areas_of() { # FILE: the first pattern that matches decides
     tools/src/offline/*) echo rescue backup observer ;;
     tools/* | cli/*/restore* | cli/*/repair* | cli/*/check_start* | cli/*/fit/* | cli/*/agreement/*) echo rescue ;;
     tests/start/* | tests/config-rules/* | tests/src/fit/* | tests/src/crash/repair/* | tests/interop/*restore*) echo rescue ;;
-    tests/interop/repair | tests/interop/*drill* | tests/interop/*twin*) echo rescue ;;
+    tests/interop/repair | tests/interop/*drill* | tests/interop/*twin* | tests/interop/*frozen*) echo rescue ;;
     io/* | engine/* | examples/* | benches/* | fuzz/* | cli/*/dump* | cli/*/format*) echo engine ;;
     tests/kafka-node/* | tests/mistakes/* | tests/src/crash/* | tests/src/support/* | tests/interop/*voter*) echo engine ;;
     cli/*) echo rescue backup observer ;;

@@ -26,7 +26,9 @@ public final class Clients {
     private final Twins twins = new Twins(cluster, topics, producers);
     private final TwinJudge judge = new TwinJudge(cluster, twins);
     private final Tools tools = new Tools();
+    private final LedgerFile ledgerFile = new LedgerFile(cluster, ledger, producers, consumers);
     private Stream stream;
+    private Churn churn;
 
     private Clients() {}
 
@@ -57,6 +59,8 @@ public final class Clients {
             case "await-setting-of-all": return topics.awaitSettingOfAll(words.get(0), words.get(1));
             case "same-as": return description.awaitSame(words.get(0), words.size() > 1);
             case "stop-stream": return stream.stop();
+            case "stop-churn": return churn.stop();
+            case "count-kept": return ledgerFile.countKept(Path.of(words.get(0)));
             case "append-bad-record": return BadRecord.append(Path.of(words.get(0)));
             case "twin-outcome": return twins.outcome(words.get(0), Long.parseLong(words.get(1)), words.size() > 2 ? words.get(2) : null);
             case "twin-compare": return judge.compare(Path.of(words.get(0)), Long.parseLong(words.get(1)), Long.parseLong(words.get(2)));
@@ -105,6 +109,8 @@ public final class Clients {
             case "abandon" -> producers.abandon(first);
             case "commit-offsets" -> consumers.commit(first, words.get(1));
             case "start-stream" -> stream = new Stream(ledger, first, producers, consumers);
+            case "start-churn" -> churn = new Churn(topics, producers, ledgerFile, Long.parseLong(first), Path.of(words.get(1)));
+            case "await-churn" -> churn.awaitChanges(number(0, words));
 
             case "twin-create" -> twins.create(first, words.get(1), from(2, words));
             case "twin-write" -> twins.write(first, words.get(1), number(2, words), number(3, words), number(4, words));

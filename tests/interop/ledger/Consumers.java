@@ -79,11 +79,12 @@ final class Consumers {
         Cluster.await(() -> read(List.of(topic)).get(topic).stream().anyMatch(entry -> entry.offset() == 0) ? topic + " is not compacted" : null);
     }
 
-    /** The committed records up to the high watermarks. */
-    private Map<String, List<Ledger.Entry>> read(List<String> topics) throws Exception {
-        List<TopicPartition> partitions = ledger.partitions(topics);
+    private Map<String, List<Ledger.Entry>> read(List<String> topics) throws Exception { return readPartitions(ledger.partitions(topics)); }
+
+    /** The committed records up to the high watermarks, by topic. */
+    Map<String, List<Ledger.Entry>> readPartitions(List<TopicPartition> partitions) throws Exception {
         Map<String, List<Ledger.Entry>> read = new HashMap<>();
-        for (String topic : topics) read.put(topic, new ArrayList<>());
+        for (TopicPartition partition : partitions) read.put(partition.topic(), new ArrayList<>());
         Map<TopicPartition, Long> ends;
         try (KafkaConsumer<String, String> consumer = open()) {
             ends = consumer.endOffsets(partitions);

@@ -103,6 +103,18 @@ final class Topics {
         Cluster.await(() -> Cluster.ids(cluster.describe(name).partitions().get(0).replicas()).equals(target) ? null : name + " still moves");
     }
 
+    /** Moves all partitions to the same brokers. */
+    void moveAll(String name, String replicas) throws Exception {
+        List<Integer> target = brokers(replicas);
+        Map<TopicPartition, Optional<NewPartitionReassignment>> moves = new HashMap<>();
+        for (TopicPartition partition : ledger.partitions(List.of(name))) moves.put(partition, Optional.of(new NewPartitionReassignment(target)));
+        change(() -> cluster.admin.alterPartitionReassignments(moves).all(), null);
+        Cluster.await(() -> cluster.describe(name).partitions().stream().allMatch(partition -> Cluster.ids(partition.replicas()).equals(target))
+            ? null : name + " still moves");
+        // If the next move removes a replica that this one is still adding, Kafka 4.4.0 does not complete it.
+        cluster.awaitIsrSize(name, target.size());
+    }
+
     /** Moves the replica of partition 0 on this broker to its other log directory. */
     void moveDirectory(String name, int broker, boolean waits) throws Exception {
         TopicPartition partition = new TopicPartition(name, 0);

@@ -43,6 +43,9 @@ pub(crate) enum Command {
         config: PathBuf,
         steps: Vec<String>,
     },
+    LeadAlone {
+        config: PathBuf,
+    },
     Grow {
         configs: Vec<PathBuf>,
     },
@@ -96,7 +99,7 @@ const USAGE: &str = "usage: interop-node open DIR | hold DIR | histories DIR | f
     write DIR --node ID --directory UUID --topic NAME [--wait] [--abort] | \
     activate CONFIG | follow DIR ID LEADER-DIR LEADER-ID | diverge DIR ID VOTER-DIR VOTER-ID | \
     join PROPERTIES CONTROLLER... | compact CONFIG | \
-    lead CONFIG STEP... | grow CONFIG... | same-bytes DIR DIR END | \
+    lead CONFIG STEP... | lead-alone CONFIG | grow CONFIG... | same-bytes DIR DIR END | \
     judge DIR --differences FILE --seeds FIRST..END --operations COUNT -- KAFKA...";
 
 impl Command {
@@ -111,6 +114,7 @@ impl Command {
             "histories" => Ok(Command::Histories { dir }),
             "join" => Ok(Command::Join(JoinCommand { config: dir, controllers: args.collect() })),
             "lead" => Ok(Command::Lead { config: dir, steps: args.collect() }),
+            "lead-alone" => Ok(Command::LeadAlone { config: dir }),
             "grow" => {
                 Ok(Command::Grow { configs: [dir].into_iter().chain(args.map(PathBuf::from)).collect() })
             }

@@ -1,13 +1,14 @@
 //! Leads a quorum of one voter for observers, and compares their bytes with those of a leader.
 
+use crate::activate::read_config;
 use crate::topic::Topic;
 use crate::write::now_ms;
-use kraftlog::node::NodeConfig;
+use kraftlog::quorum::Member;
 use kraftlog_codecs::batch::Batches;
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::names::METADATA_PARTITION_DIR;
-use kraftlog_codecs::properties::Properties;
 use kraftlog_codecs::uuid::Uuid;
+use kraftlog_io::rt::block_on;
 use kraftlog_tests::leader::OnlyVoter;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -17,7 +18,7 @@ use std::path::Path;
 
 /// Begins an epoch and does the steps. The caller keeps the process alive.
 pub(crate) fn lead(config: &Path, steps: &[String]) -> Result<OnlyVoter, Box<dyn Error>> {
-    let config = NodeConfig::from_properties(&Properties::parse(&std::fs::read(config)?)?)?;
+    let config = read_config(config)?;
     let address = config.bootstrap_servers().first().ok_or("no bootstrap server")?.clone();
     let leader = OnlyVoter::start(config)?;
     for step in steps {
@@ -38,6 +39,13 @@ pub(crate) fn lead(config: &Path, steps: &[String]) -> Result<OnlyVoter, Box<dyn
         }
     }
     Ok(leader)
+}
+
+/// Fails if a program with this configuration could not lead after its start.
+pub(crate) fn lead_alone(config: &Path) -> Result<(), Box<dyn Error>> {
+    let member = block_on(Member::start(read_config(config)?))?;
+    drop(block_on(member.lead_alone())?);
+    Ok(block_on(member.close())?)
 }
 
 /// Both logs must have the same batches from the later one of their starts up to `end`. Their nodes may run.

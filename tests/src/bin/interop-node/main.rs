@@ -14,6 +14,7 @@
 //! - `join PROPERTIES CONTROLLER...`: starts a node that was never formatted, and asks these controllers for its cluster id.
 //! - `lead CONFIG STEP...`: leads the next epoch as the only voter, prints its log end, and holds the directory. A step is a number of new
 //!   topics with 100 partitions, `clean` (a snapshot replaces the log), or `serve` (answers observers from now on).
+//! - `lead-alone CONFIG`: starts the only voter as a `Member`, calls `lead_alone`, and closes it.
 //! - `grow CONFIG...`: runs these nodes, upgrades their static quorum, adds the last node as a voter, and
 //!   prints the voters.
 //! - `same-bytes DIR DIR END`: compares the batches of two logs up to this offset, and prints the number of equal bytes.
@@ -105,6 +106,7 @@ fn run(command: &Command) -> Result<(), Box<dyn Error>> {
             leader.log().clone().close_blocking()?;
             Ok(())
         }
+        Command::LeadAlone { config } => lead::lead_alone(config),
         Command::SameBytes { dir, other, end } => print(&lead::same_bytes([dir, other], *end)?),
         Command::Join(command) => print(&join::join(command)?),
         Command::Judge(command) => print(&judge::judge(command)?),
