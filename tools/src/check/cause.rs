@@ -96,7 +96,10 @@ pub enum Cause {
 
     #[error("{} is not a topic partition, and a Kafka broker stops on it; move it away, or give log.dirs a directory of its own", path.display())]
     ForeignDirectory { path: PathBuf },
-    #[error("{} and {} are the same partition; compare the sizes of their *.log files, because Kafka creates an empty partition while a disk is missing. Move the one whose records you do not need out of the log directories, and keep it", first.display(), second.display())]
+    #[error("{} and {} are the same partition\n  \
+        likely cause: a crash at the end of its move to another disk, or Kafka created an empty one while a disk was missing\n  \
+        next step: compare the sizes of their *.log files.\n    \
+        Move the one whose records you do not need out of the log directories, and keep it", first.display(), second.display())]
     DuplicatePartition { first: PathBuf, second: PathBuf },
     #[error("line {line} of {} is invalid, and Kafka takes the log directory offline for it; move the file away", path.display())]
     OffsetsDamaged { path: PathBuf, line: usize },
