@@ -328,6 +328,7 @@ fn a_link_to_another_log_directory_is_named_as_the_same_directory() {
         assert!(!ran.out.contains("move it away"), "{}", ran.out);
         place.run(&[command, "-c", "F"]).expect(0, "");
     }
+    place.run(&["info", "-c", "twice"]).expect(1, SAME);
 
     place.write("new", DYNAMIC.replace("log.dirs=d1", "log.dirs=d1/../d2,d2"));
     place.run(&["format", "-c", "new", "-t", ID, "-s"]).expect(1, "are the same directory");

@@ -116,10 +116,10 @@ fn disagreements(ensemble: &Ensemble, node_id: Option<NodeId>) -> Vec<String> {
             add(IdentityError::ReservedDirectoryId { dir: dir.path.clone(), id }.to_string());
         }
         if let Some((_, other)) = ids.iter().find(|(other, _)| *other == id) {
-            let error = IdentityError::DuplicateDirectoryId {
-                id,
-                first: other.to_path_buf(),
-                second: dir.path.clone(),
+            let (first, second) = (other.to_path_buf(), dir.path.clone());
+            let error = match ensemble.verify(None, None) {
+                Err(same @ IdentityError::SameDirectory { .. }) => same,
+                _ => IdentityError::DuplicateDirectoryId { id, first, second },
             };
             add(error.to_string());
         }
