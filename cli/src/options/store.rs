@@ -85,16 +85,13 @@ pub(crate) fn failure(error: BackupError) -> Failure {
         _ => (Exit::USAGE, "UsageError", None),
     };
 
-    // These texts come from a server or from the engine, and end with their own steps.
+    // The text of a request ends with its step, and a finding can have several lines.
     let text = chain(&error);
     let rows = match error {
         BackupError::Request { .. } => {
             text.rsplit_once("; ").map_or(vec![&*text], |(fact, step)| vec![fact, step])
         }
-        BackupError::Unusable { .. } | BackupError::Incomplete { .. } => {
-            text.lines().flat_map(|line| line.trim().split("; ")).collect()
-        }
-        _ => vec![&*text],
+        _ => text.lines().map(str::trim).collect(),
     };
     let mut rows = rows.into_iter().map(printable);
     let sentence = rows.next().unwrap_or_default();

@@ -121,7 +121,7 @@ fn a_refusal_names_its_proof() {
     says(&state("one-lost-and-found"), "check-start --for kafka", 1, "lost+found");
 }
 
-/// Kafka 4.4.0 let such an empty replica lead, and kept 700 of 800 records.
+/// In another cluster with this state, Kafka 4.4.0 let the empty replica lead, and kept 700 of 800 records.
 #[test]
 fn a_removed_replica_that_can_lead_is_refused_until_it_is_back() {
     for name in ["pair-stopped", "pair-killed-in-delete"] {
