@@ -5,6 +5,8 @@
 export RELEASED_0_1_1=461a6c0fb31108e4afb556780c60ce47251a8f8e
 # One part of `long` must find the faults of this release.
 export RELEASED_0_1_2=44077b023ecc5a148b0ca7744ff39b7210f42eb5
+# Another part must find the false alarms of this release.
+export RELEASED_0_1_3=3c8d9fca053301a6a3c50a85066dd7dfd01d051b
 # The newest released commit. Its public API must stay. It has that of the earlier releases, but for the changes that its `docs/upgrading.md` lists.
 export RELEASED=3c8d9fca053301a6a3c50a85066dd7dfd01d051b
 # The last release with the number 0.1.0. A benchmark and a part of `long` compare with it.

@@ -256,8 +256,8 @@ old_rescues_are_found() {
 
 # Release 0.1.3 refused a node that was killed while it created or removed the folders of partitions.
 old_false_alarms_are_found() {
-    local old=$TARGET_DIR/old-alarms released_0_1_3=3c8d9fca053301a6a3c50a85066dd7dfd01d051b call
-    build_old "$released_0_1_3" "$old"
+    local old=$TARGET_DIR/old-alarms call
+    build_old "$RELEASED_0_1_3" "$old"
 
     FROZEN_REFUSED=4 KRAFTLOG_BIN=$old/debug/kraftlog interop frozen refused 4.4.0 | tee "$old/found" || true
     ! grep -q '^skip' "$old/found" || return 0

@@ -11,7 +11,7 @@ refused=() warned=() quiet=() # each moment is in one of them
 run_call() { # CALL: in a copy of a state
     case $1 in
     check-start-*) "$kraftlog" check-start --for kafka -c "${1##*-}.properties" ;;
-    verify-both) "$kraftlog" verify -c 11.properties 12/a ;;
+    verify-both) "$kraftlog" verify -c 11.properties 12/a 12/b ;;
     verify-* | info-*) "$kraftlog" "${1%-*}" -c "${1#*-}.properties" ;;
     backup) "$kraftlog" backup -c 11.properties --to backup.tar.gz ;;
     restore) copy_metadata 11/a copy && "$kraftlog" restore -c 11.properties --from copy ;;
