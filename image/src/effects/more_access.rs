@@ -80,6 +80,8 @@ mod tests {
 
     /// No ACL of the test has this operation.
     const WRITE: i8 = 4;
+    /// A permission to read implies it, and a denial does not.
+    const DESCRIBE: i8 = 8;
     const PATTERNS: [(&str, i8); 6] = [
         ("*", Acl::LITERAL),
         ("pay", Acl::LITERAL),
@@ -123,10 +125,11 @@ mod tests {
     fn authorizer_grants_more(image: &Image, ends: &[Image], allows_everyone: bool) -> bool {
         let resources = TYPES.into_iter().flat_map(|kind| NAMES.map(|name| (kind, name)));
         let mut requests = resources.flat_map(|(kind, name)| {
-            [("User:guest", AccessRequest::READ), ("User:other", AccessRequest::READ), ("User:guest", WRITE)]
-                .map(|(user, operation)| {
+            ["User:guest", "User:other"].into_iter().flat_map(move |user| {
+                [AccessRequest::READ, WRITE, DESCRIBE].map(|operation| {
                     AccessRequest::new(user, Ipv4Addr::LOCALHOST.into(), operation, kind, name)
                 })
+            })
         });
 
         requests.any(|request| {
