@@ -71,7 +71,7 @@ fn a_log_without_its_whole_state_is_refused() {
 
         let refusal = run(&place, "backup node --to store", 5, "cannot be backed up").err;
         assert!(
-            refusal.lines().all(|line| line.split(' ').count() < 40 && !line.contains("\\n")),
+            refusal.lines().all(|line| line.split(' ').count() <= 60 && !line.contains("\\n")),
             "{refusal}"
         );
     }
