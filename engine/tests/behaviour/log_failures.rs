@@ -35,7 +35,12 @@ on_every_backend! {
         let (log, _) = place.open();
         lead(&log, 1, 3);
         faults.full.store(true, Ordering::SeqCst);
-        let tickets: Vec<_> = (0..20).map(|_| append(&log, 1, 1)).collect();
+        // The first append can fail before the last one is queued.
+        let queue = |_| match log.append_as_leader(Epoch(1), batch(0, 1, 1)) {
+            Err(AppendError::EarlierFailed(_)) => None,
+            queued => Some(queued.unwrap()),
+        };
+        let tickets: Vec<_> = (0..20).map_while(queue).collect();
         let errors: Vec<AppendError> =
             tickets.iter().map(|ticket| ticket.durable_blocking().unwrap_err()).collect();
         assert!(matches!(errors[0], AppendError::NoSpace { .. }), "{}", errors[0]);
