@@ -115,9 +115,9 @@ rescue_parts() {
     part twins-4.4.0 more 19 "Ten more seeds of the twins with Kafka 4.4.0" with "TWIN_SEEDS=$(seeds 3 12)" interop twin '*' 4.4.0
     part twins-3.9.1 more 19 "Ten more seeds of the twins with Kafka 3.9.1" with "TWIN_SEEDS=$(seeds 3 12)" interop twin '*' 3.9.1
     part twins-old-faults rare 19 "One seed of the twins finds the faults of release 0.1.2" old_rescues_are_found
-    part frozen evening,more 8 "Kafka judges what the commands say about 200 frozen states of a busy cluster" \
+    part frozen evening,more 5 "Kafka judges what the commands say about 200 frozen states of a busy cluster" \
         with FROZEN_SEED=$((FIRST_SEED + 1)) interop frozen '*' 4.4.0
-    part frozen-old-faults rare 12 "200 frozen states find the false alarms of release 0.1.3" old_false_alarms_are_found
+    part frozen-old-faults rare 8 "200 frozen states find the false alarms of release 0.1.3" old_false_alarms_are_found
 
     part rescued evening,more 12 "Kafka starts on 30 results of repair and restore" with_seeds 90 tests/start/rescued
     part config-verdicts evening 4 "Renews Kafka's verdicts on settings and on changes of dynamic configs" config_verdicts
