@@ -44,7 +44,10 @@ pub(super) async fn check(
 }
 
 async fn of_unknown(disk: &dyn Disk, log: &NodeReport, standing: Standing) -> Result<Vec<Finding>, IoError> {
-    let unknown = unknown_partitions(disk, log, &log.compared_dirs, log.node_id).await?;
+    let unknown = match log.unknown_partitions.clone() {
+        Some(unknown) => unknown,
+        None => unknown_partitions(disk, log, &log.compared_dirs, log.node_id).await?,
+    };
     let mut findings = Vec::new();
 
     // One of several voters may become the leader, too.

@@ -5,7 +5,7 @@ use super::history::{History, Relation};
 use super::kind::{Kind, Remedy, Verdict};
 use super::log_map::{LogMap, Run};
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_core::internal::Membership;
+use kraftlog_core::internal::{Membership, UnknownPartition};
 use kraftlog_core::{Epoch, NodeId, Offset, SnapshotId};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -84,6 +84,8 @@ pub struct NodeReport {
     pub(crate) is_replaced: bool,
     /// The log directories whose partitions can show a loss of this log.
     pub(crate) compared_dirs: Vec<PathBuf>,
+    /// Those of their partitions that it does not explain. `None` if the judgement has not compared them.
+    pub(crate) unknown_partitions: Option<Vec<UnknownPartition>>,
     /// kraftlog has written the end of its log, and not Kafka.
     pub(super) is_from_kraftlog: bool,
     /// The epoch in its `quorum-state`.

@@ -45,7 +45,6 @@ impl UnknownPartition {
 struct Directory {
     key: Key,
     path: PathBuf,
-    has_records: bool,
     last_epoch: Option<i32>,
 }
 
@@ -86,8 +85,8 @@ impl UnknownPartitions {
     pub async fn in_dirs(disk: &dyn Disk, log_dirs: &[PathBuf], node: Option<NodeId>) -> UnknownPartitions {
         let mut dirs = Vec::new();
         for (topic, number, path) in partitions_in_use(disk, log_dirs).await {
-            let (has_records, last_epoch) = (has_records(disk, &path).await, last_epoch(disk, &path).await);
-            dirs.push(Directory { key: (topic, number), path, has_records, last_epoch });
+            let last_epoch = last_epoch(disk, &path).await;
+            dirs.push(Directory { key: (topic, number), path, last_epoch });
         }
 
         let state = dirs.iter().map(|dir| (dir.key, Known::Nothing)).collect();
@@ -100,17 +99,20 @@ impl UnknownPartitions {
     }
 
     /// The result for a log with these offsets, sorted by what it lacks, and then by path.
-    pub fn finish(self, log: Range<Offset>) -> Vec<UnknownPartition> {
-        let mut all = Vec::from_iter(self.dirs.iter().filter_map(|dir| {
+    pub async fn finish(self, disk: &dyn Disk, log: Range<Offset>) -> Vec<UnknownPartition> {
+        let mut all = Vec::new();
+        for dir in &self.dirs {
             let was_never_here = log.start == Offset::ZERO && !self.once_here.contains(&dir.key);
-            let lack = match self.lack(dir)? {
+            let lack = match self.lack(dir) {
+                None => continue,
                 _ if log.end == Offset::ZERO => Lack::Everything,
-                Lack::MoveBack if was_never_here => Lack::Replica,
-                lack => lack,
+                Some(Lack::MoveBack) if was_never_here => Lack::Replica,
+                Some(lack) => lack,
             };
-            let (path, has_records) = (dir.path.clone(), dir.has_records);
-            Some(UnknownPartition { path, topic_id: dir.key.0, lack, has_records })
-        }));
+
+            let has_records = has_records(disk, &dir.path).await;
+            all.push(UnknownPartition { path: dir.path.clone(), topic_id: dir.key.0, lack, has_records });
+        }
 
         all.sort_unstable_by(|one, other| (one.lack, &one.path).cmp(&(other.lack, &other.path)));
         all
@@ -233,12 +235,12 @@ mod tests {
     }
 
     fn lack_after(records: &[&MetadataRecord<'_>]) -> Option<Lack> {
-        let dir = Directory { key: (id(), 0), path: PathBuf::new(), has_records: true, last_epoch: None };
+        let dir = Directory { key: (id(), 0), path: PathBuf::new(), last_epoch: None };
         let state = BTreeMap::from([(dir.key, Known::Nothing)]);
         let mut unknown = UnknownPartitions { dirs: vec![dir], state, ..UnknownPartitions::default() };
 
         records.iter().for_each(|record| unknown.apply(record));
-        unknown.finish(Offset(0)..Offset(9)).first().map(|partition| partition.lack)
+        unknown.lack(unknown.dirs.first()?)
     }
 
     fn unreadable(api_key: i16) -> MetadataRecord<'static> {

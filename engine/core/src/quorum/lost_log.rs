@@ -27,12 +27,18 @@ impl Member {
         if !unknown.are_all_explained() {
             self.visit_records(None, |record| unknown.apply(record)).await?;
         }
-        if !unknown.are_all_explained() {
-            self.visit_records(Some(self.ends().start), |record| unknown.apply_history(record)).await?;
+        if unknown.are_all_explained() {
+            return Ok(());
         }
 
-        let (ends, standing) = (self.ends(), Standing::of_leader(self.log().last_epoch()));
-        let unknown = unknown.finish(ends.start..ends.end);
+        let ends = self.ends();
+        self.visit_records(Some(ends.start), |record| unknown.apply_history(record)).await?;
+        let found = on_lane(&**self.log().rt(), self.config().metadata_dir(), move |disk| {
+            Box::pin(async move { unknown.finish(&*disk, ends.start..ends.end).await })
+        });
+        let unknown = found.await?.unwrap_or_default();
+
+        let standing = Standing::of_leader(self.log().last_epoch());
         if let Some(proof) = unknown.iter().find(|partition| partition.refuses(standing)) {
             return Err(QuorumError::LostLog { partition: proof.path.clone() }.into());
         }

@@ -56,9 +56,10 @@ pub(super) async fn check(job: Job<'_>, report: &mut NodeReport) -> Result<(), I
 
 /// The format of a controller writes a zero checkpoint or `bootstrap.checkpoint`.
 async fn lacks_files_of_format(job: Job<'_>, report: &NodeReport) -> bool {
-    let bootstrap = read_bootstrap(job.disk, &job.place.home).await;
     report.map.snapshots.is_empty()
-        && bootstrap.is_ok_and(|found| matches!(found.source(), BootstrapSource::Default))
+        && read_bootstrap(job.disk, &job.place.home)
+            .await
+            .is_ok_and(|found| matches!(found.source(), BootstrapSource::Default))
 }
 
 fn has_others(config: &NodeConfig, report: &NodeReport) -> bool {

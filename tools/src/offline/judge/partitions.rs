@@ -65,6 +65,7 @@ pub(super) async fn check_partitions(disk: &dyn Disk, report: &mut NodeReport) -
         // The restored log is the one that the operator has asked for.
         report.add(if is_restored && !finding.is_note() { finding.as_note(AFTER_RESTORE) } else { finding });
     }
+    report.unknown_partitions = Some(unknown);
     Ok(())
 }
 
@@ -85,7 +86,7 @@ pub(crate) async fn unknown_partitions(
     }
 
     let whole = log.log.as_ref().filter(|_| !log.is_replaced && log.map.gaps.is_empty());
-    Ok(unknown.finish(whole.map_or(log.history.end, |log| log.start)..log.history.end))
+    Ok(unknown.finish(disk, whole.map_or(log.history.end, |log| log.start)..log.history.end).await)
 }
 
 /// One finding for the directories that a start sets aside, and one for later leader epochs. Each is a note, unless it refuses.
