@@ -238,6 +238,18 @@ fn a_later_leader_epoch_is_proof_for_all_until_a_restore_accepts_it() {
 }
 
 #[test]
+fn the_advice_for_a_later_leader_epoch_takes_the_log_of_the_other_broker() {
+    let (place, older) = (state("pair-voter-stopped-first"), state("pair-stopped"));
+    place.shell(&format!("rm -r n1/meta && cp -r '{}' n1", older.path("n1/meta").display())).expect(0, "");
+    says(&place, "check-start", 1, "leader-epoch-checkpoint of")
+        .expect(1, "kraftlog restore -c CONFIG --from DIR");
+
+    let plan = says(&place, "restore --from n2/meta --yes", 0, "").out;
+    place.shell(&printed_command(&plan, "sed -i")).expect(0, "");
+    assert!(!says(&place, "check-start", 0, "").out.contains("leader-epoch-checkpoint"));
+}
+
+#[test]
 fn a_later_leader_epoch_proves_that_a_replica_has_moved_back() {
     let place = state("pair-killed-in-move-away");
     place.write("n1/data/old-3/leader-epoch-checkpoint", "0\n2\n0 0\n9 9\n");
