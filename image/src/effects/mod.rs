@@ -17,5 +17,5 @@ pub use topic_setting::{Origin, TopicSetting, broker_config_of, brokers_with_con
 #[doc(hidden)]
 pub mod internal {
     pub use super::acl_index::{AclIndex, Scope};
-    pub use super::more_access::grants_more;
+    pub use super::more_access::{OPERATIONS, grants_more};
 }

@@ -7,8 +7,8 @@ use crate::security::Acl;
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
 
-/// The codes of Kafka's operations.
-const OPERATIONS: RangeInclusive<i8> = 3..=15;
+/// Kafka's codes from READ to TWO_PHASE_COMMIT.
+pub const OPERATIONS: RangeInclusive<i8> = 3..=15;
 /// Limits the time for a change of many overlapping ACLs. A request that only a later example has is not found.
 const EXAMPLES_MAX: usize = 10_000;
 

@@ -3,15 +3,12 @@
 //! An effect needs a request to which certain ACLs apply, and others do not. Of the requests to which the first ones apply, the one
 //! with a name and a principal that no ACL has meets the fewest others. So only hosts and operations must be tried one by one.
 
-use kraftlog_core::image::effects::internal::{AclIndex, Scope};
+use kraftlog_core::image::effects::internal::{AclIndex, OPERATIONS, Scope};
 use kraftlog_core::image::effects::{AccessRequest, HostRange};
 use kraftlog_core::image::{Acl, Image, Topic};
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
-use std::ops::RangeInclusive;
 
-/// Kafka's codes from READ to TWO_PHASE_COMMIT.
-const OPERATIONS: RangeInclusive<i8> = 3..=15;
 /// A topic that exists is a better example, but is not needed to find an effect.
 const TOPICS_MAX: usize = 4;
 

@@ -2,11 +2,12 @@
 
 use super::chain::{Chain, Stop};
 use super::content::{Content, RecordFault};
-use super::finding::{Finding, with_causes};
+use super::finding::Finding;
 use super::kind::Kind;
 use super::load::Load;
 use kraftlog_core::Offset;
 use kraftlog_core::bootstrap::HistoryError;
+use kraftlog_core::internal::with_causes;
 use kraftlog_io::disk::BoxFuture;
 use std::path::{Path, PathBuf};
 

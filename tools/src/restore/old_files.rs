@@ -64,7 +64,7 @@ pub async fn old_files_id(disk: &dyn Disk, dir: &Path) -> Result<Option<PlanId>,
 /// `None` if nothing is lost with the old files: the restored log is sound, and has all their records. The node may be running.
 ///
 /// # Errors
-/// Those of the disk; [`RestoreError::Interrupted`]; [`RestoreError::BadFitFile`].
+/// Those of the disk; [`RestoreError::Interrupted`].
 pub async fn old_files_risk(disk: &dyn Disk, dir: &Path) -> Result<Option<OldFilesRisk>, RestoreError> {
     refuse_interrupted(disk, dir).await?;
     let all_old = old_files(disk, dir).await?;

@@ -28,8 +28,7 @@ pub(super) async fn refuse_half_request(
         after.configs().get(&resource).is_some_and(|all| image.configs().get(&resource) != Some(all))
     };
     let mut new = image.topics().iter().filter(|topic| before.topics().by_id(topic.id()).is_none());
-    if let Some(topic) = new.find(|topic| topic.partitions().next().is_none() && lacks_configs(topic.name()))
-    {
+    if let Some(topic) = new.find(|topic| topic.partition_count() == 0 && lacks_configs(topic.name())) {
         return Err(RestoreError::PointInsideCreation {
             topic: topic.name().to_owned(),
             batch: batch.clone(),

@@ -60,5 +60,5 @@ pub use crate::format::options::first_records;
 pub use methods::{check_replayed, read_bootstrap, replay_record, visit_legacy_bootstrap};
 
 // Errors.
-pub use crate::values::error::io_kind;
+pub use crate::values::error::{io_kind, with_causes};
 pub use faults::{DirFault, IdentityFault, bootstrap_fault};

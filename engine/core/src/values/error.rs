@@ -63,8 +63,13 @@ pub(crate) fn fences(error: &IoError) -> bool {
 
 /// The causes of an error in one line, for the field `reason` of an event. The text of the error itself lacks them.
 pub(crate) fn reason(error: &dyn std::error::Error) -> Option<String> {
-    let causes = std::iter::successors(error.source(), |cause| cause.source());
-    causes.map(ToString::to_string).reduce(|line, cause| format!("{line}: {cause}"))
+    error.source().map(with_causes)
+}
+
+/// An error and its causes in one line.
+pub fn with_causes(error: &(dyn std::error::Error + 'static)) -> String {
+    let all = std::iter::successors(Some(error), |error| error.source());
+    all.map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }
 
 /// Why an entry with the name of a segment or snapshot cannot be used.

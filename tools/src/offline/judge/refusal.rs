@@ -1,12 +1,12 @@
 //! The refusals of recovery as findings.
 
 use super::identity::other_cluster;
-use crate::offline::finding::{Finding, Fix, with_causes};
+use crate::offline::finding::{Finding, Fix};
 use crate::offline::kind::{Kind, Remedy};
 use kraftlog_codecs::partition_metadata::PartitionMetadata;
 use kraftlog_codecs::quorum::{QuorumStateError, QuorumStateFault};
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_core::internal::STATE_FILE;
+use kraftlog_core::internal::{STATE_FILE, with_causes};
 use kraftlog_core::snapshot::SnapshotRefusal;
 use kraftlog_core::{OpenError, SnapshotId, ValidAfter};
 use kraftlog_io::IoError;

@@ -2,13 +2,15 @@
 
 use super::records::{Records, Source};
 use super::segments::Log;
-use crate::offline::finding::{Finding, Fix, with_causes};
+use crate::offline::finding::{Finding, Fix};
 use crate::offline::kind::{Kind, Remedy};
 use crate::offline::progress::Progress;
 use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
 use kraftlog_core::inspect::{LogExtent, LogFiles};
-use kraftlog_core::internal::{Inspected, epoch_at, is_in_place, is_redundant, snapshot_batches};
+use kraftlog_core::internal::{
+    Inspected, epoch_at, is_in_place, is_redundant, snapshot_batches, with_causes,
+};
 use kraftlog_core::snapshot::{SnapshotFault, checkpoint_path};
 use kraftlog_core::{SnapshotId, VoterSet};
 use kraftlog_io::IoError;

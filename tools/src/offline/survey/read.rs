@@ -4,13 +4,12 @@ use super::content::{KEPT_REPLICAS, KEPT_TOPIC, Survey, SurveyedDir, is_topic_na
 use super::replica::{self, Checkpoints, Unreadable};
 use super::segment::Files;
 use super::settings::BrokerSettings;
-use crate::offline::finding::with_causes;
 use crate::offline::judge::kafka_files::read_offsets;
 use crate::offline::progress::{OnProgress, Progress, Task};
 use kraftlog_codecs::names::{self, PartitionDir, PartitionDirState};
 use kraftlog_codecs::offsets_file::{CLEANER_OFFSETS, HIGH_WATERMARKS, LOG_STARTS, RECOVERY_POINTS};
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_core::internal::partition_names;
+use kraftlog_core::internal::{partition_names, with_causes};
 use kraftlog_core::node::{DirState, Ensemble, LogDirError, NodeConfig, ProcessRole};
 use kraftlog_io::{DirLock, Disk, IoError};
 use std::collections::{BTreeMap, HashMap};

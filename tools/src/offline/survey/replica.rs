@@ -12,7 +12,7 @@ use kraftlog_codecs::names::{self, PartitionDir, PartitionDirState};
 use kraftlog_codecs::producer_snapshot::Producer;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_codecs::{epochs, producer_snapshot};
-use kraftlog_core::internal::{TopicId, small_file};
+use kraftlog_core::internal::{TopicId, small_file, with_causes};
 use kraftlog_io::{Disk, IoError};
 use std::path::Path;
 
@@ -33,7 +33,7 @@ pub(super) struct Checkpoints {
 /// Why it is not known what Kafka will have of a replica.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Unreadable {
-    #[error("{}; make it readable, or move the directory out of log.dirs", crate::offline::finding::with_causes(.0))]
+    #[error("{}; make it readable, or move the directory out of log.dirs", with_causes(.0))]
     Io(#[from] IoError),
     #[error(
         "it has no valid partition.metadata; copy this file from another replica of the topic, or move the directory out of log.dirs"
