@@ -10,7 +10,17 @@ use crate::offline::missing_replicas::{BrokerDisks, MissingReplica, has_other_br
 use kraftlog_core::internal::{Eligibility, Standing, Trace};
 use kraftlog_core::node::{Ensemble, NodeConfig, OfflineDir, ProcessRole};
 use kraftlog_io::{Disk, IoError};
-use std::mem::discriminant;
+
+/// What it means for a start that a replica is missing.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Absence {
+    MayLeadEmpty,
+    OfFollower,
+    AfterRestore,
+    WithoutTrace,
+    OfOnlyReplica,
+    NeedsLeader,
+}
 
 pub(super) async fn check(
     disk: &dyn Disk,
@@ -76,30 +86,37 @@ fn of_missing(
     let refuses = missing.iter().any(|replica| replica.refuses(standing));
     missing.retain(|replica| replica.refuses(standing) == refuses);
 
-    let cause = |replica: &MissingReplica, count| {
-        let first = replica.name.clone();
-        match (replica.eligibility, replica.trace.clone()) {
-            (_, Some((_, proof))) if refuses && standing != Standing::Follows => {
-                Cause::EmptyReplicaMayLead { first, count, proof }
-            }
-            (Eligibility::NotEligible, _) | (Eligibility::OneOfSeveral, Some((Trace::DiskReplaced, _))) => {
-                Cause::FollowersMissing { first, count }
-            }
-            (_, None) if is_just_restored && has_other_brokers => {
-                Cause::PartitionsMissingAfterRestore { first, count }
-            }
-            (_, None) => Cause::PartitionsMissingOrMoved { first, count, has_other_brokers },
-            (Eligibility::OnlyReplica, Some(_)) => Cause::PartitionsMissing { first, count },
-            (_, Some((_, proof))) => Cause::ReplicaNeedsLeader { first, proof },
+    let absence = |replica: &MissingReplica| match (replica.eligibility, &replica.trace) {
+        (_, Some(_)) if refuses && standing != Standing::Follows => Absence::MayLeadEmpty,
+        (Eligibility::NotEligible, _) | (Eligibility::OneOfSeveral, Some((Trace::DiskReplaced, _))) => {
+            Absence::OfFollower
         }
+        (_, None) if is_just_restored && has_other_brokers => Absence::AfterRestore,
+        (_, None) => Absence::WithoutTrace,
+        (Eligibility::OnlyReplica, Some(_)) => Absence::OfOnlyReplica,
+        (_, Some(_)) => Absence::NeedsLeader,
     };
 
     let mut findings = Vec::new();
-    while let Some(kind) = missing.first().map(|first| discriminant(&cause(first, 0))) {
-        let alike = Vec::from_iter(missing.extract_if(.., |other| discriminant(&cause(other, 0)) == kind));
-        findings.push(Finding::kafka(effect(refuses), cause(&alike[0], alike.len())));
+    while let Some(kind) = missing.first().map(absence) {
+        let alike = Vec::from_iter(missing.extract_if(.., |other| absence(other) == kind));
+        findings.push(Finding::kafka(effect(refuses), cause(kind, &alike, has_other_brokers)));
     }
     findings
+}
+
+fn cause(absence: Absence, alike: &[MissingReplica], has_other_brokers: bool) -> Cause {
+    let (first, count) = (alike[0].name.clone(), alike.len());
+    let proof = || alike[0].trace.clone().expect("this absence has a trace").1;
+
+    match absence {
+        Absence::MayLeadEmpty => Cause::EmptyReplicaMayLead { first, count, proof: proof() },
+        Absence::OfFollower => Cause::FollowersMissing { first, count },
+        Absence::AfterRestore => Cause::PartitionsMissingAfterRestore { first, count },
+        Absence::WithoutTrace => Cause::PartitionsMissingOrMoved { first, count, has_other_brokers },
+        Absence::OfOnlyReplica => Cause::PartitionsMissing { first, count },
+        Absence::NeedsLeader => Cause::ReplicaNeedsLeader { first, proof: proof() },
+    }
 }
 
 fn effect(refuses: bool) -> Effect {

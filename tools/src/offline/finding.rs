@@ -31,6 +31,8 @@ pub struct Finding {
     /// The next step.
     pub remedy: Remedy,
     pub(crate) fix: Option<Fix>,
+    /// True if it comes from a comparison with the partitions. The log itself can be intact.
+    pub(crate) is_mismatch: bool,
 }
 
 /// A change of the file of a finding.
@@ -62,6 +64,7 @@ impl Finding {
             cause: None,
             remedy,
             fix: None,
+            is_mismatch: false,
         }
     }
 
