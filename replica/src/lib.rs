@@ -9,6 +9,8 @@
 #![doc = include_str!("../README.md")]
 #![deny(unsafe_code)]
 
+// `protocol::retry` decides when an observer stops after a failure. `needs_leaders_snapshot` in `driver`
+// decides when it takes the snapshots of the leader.
 mod changed;
 mod checksums;
 mod config;

@@ -1,4 +1,7 @@
 //! The name of a plan, by which a later run finds out whether it would do the same.
+//!
+//! The program compares it for `--plan ID`, in its module `options::plan`. For a revert that continues, the
+//! module `revert::binding` of `kraftlog-replica` does that.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;

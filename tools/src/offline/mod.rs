@@ -31,6 +31,13 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+// Where the rules are:
+// - `kind`: what each finding means; `unknown`: what is not understood, and so no damage;
+// - `state_files`: whether a renamed file is a segment or a snapshot;
+// - `history` relates two logs by their epochs, and `compare` by their batches;
+// - `truncation`, and `replaces_committed` in `compare`: a log has lost records, and then continued;
+// - `older_voter`: another log shows that an only voter has lost records, or confirms its end;
+// - `missing_replicas`: the partitions that a broker lacks. The engine's `Mismatch::refuses` judges them.
 mod age;
 pub(crate) mod chain;
 mod changes;

@@ -3,7 +3,8 @@
 //! The code runs on the caller's thread, and blocks it as [`verify`](crate::verify) does. Plans only ask who has `.lock` of each directory; their `apply` holds these locks.
 //!
 //! A plan is made on a view of the disk that shows the files as they would be. That view is verified, with a replay, before anything is
-//! written. If damage remains, the plan has no changes. `apply.rs` has the order of the writes.
+//! written. If damage remains, the plan has no changes. `plan.rs` chooses the repair for each finding, and
+//! `apply.rs` has the order of the writes.
 //!
 //! To apply only what a person has read, keep the `id()` of the [`RepairPlan`], [`UndoPlan`], or [`Kept`] that you have shown. Later, make the plan
 //! again, and apply it only if `is_within(id)` is true.
