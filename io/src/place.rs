@@ -10,6 +10,7 @@ use std::task::{Context, Poll};
 
 /// One of the two places of a lane that has a task.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[doc(alias("execution context"))]
 pub(crate) enum Place {
     /// On the caller's executor. Nothing may block here.
     Task,

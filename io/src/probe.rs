@@ -22,6 +22,7 @@ pub const PROBE_FILE: &str = "kraftlog.probe";
 /// The back end of lanes on threads. A [task](crate::LocalExecutor) appends through the ring of its runtime
 /// only with `Uring`, and otherwise through a helper thread.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
+#[doc(alias("io_uring"))]
 pub enum BackendChoice {
     /// The faster way for each kind of work: io_uring for syncs and reads that wait for the disk [`together`](crate::together()),
     /// and plain calls for all others. It is the same as `Portable` without io_uring, under a seccomp filter, and on file systems

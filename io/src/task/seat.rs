@@ -30,6 +30,7 @@ pub(super) struct Visit {
     pub(super) waits_for: Option<Arc<Ring>>,
 }
 
+#[doc(alias("handoff slot"))]
 pub(super) struct Seat(Mutex<State>);
 
 #[derive(Default)]

@@ -17,6 +17,7 @@ const POSITIONS_MAX: usize = 256;
 
 /// How much a look at the segment compares.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[doc(alias("file check"))]
 pub(crate) enum Look {
     /// Name, length, and the last bytes.
     Full,

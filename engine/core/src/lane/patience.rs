@@ -88,6 +88,7 @@ impl Wait {
 
 /// What recent syncs took, and what recent waits brought.
 #[derive(Debug, Default)]
+#[doc(alias("commit delay"))]
 pub(crate) struct Patience {
     sync: Duration,
     account: i32,

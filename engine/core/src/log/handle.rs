@@ -68,7 +68,8 @@ use std::sync::Arc;
 /// before `become_leader` or `follow`, and an epoch that begins before its vote is recorded.
 /// In the repository, `engine/examples/leader.rs` is a complete program, from the format to a restart.
 ///
-/// Most async calls have a twin that ends with `_blocking`; do not call such a twin inside an async task.
+/// Some async calls have a twin that ends with `_blocking`. For the others, use
+/// [`block_on`](crate::io::rt::block_on). Call neither of them inside an async task.
 ///
 /// ## What must be durable before which answer
 ///
@@ -197,6 +198,7 @@ use std::sync::Arc;
 /// | [`append_leader_change`](Self::append_leader_change) | you begin an epoch without [`become_leader`](Self::become_leader), which calls it | the voters | it fails |
 /// | [`append_at`](Self::append_at) | you assign offsets and decide who leads yourself | one batch | it fails |
 #[derive(Clone)]
+#[doc(alias("WAL", "write-ahead log", "journal"))]
 pub struct MetadataLog {
     handle: Arc<Handle>,
 }
@@ -261,12 +263,14 @@ impl MetadataLog {
 
     /// Everything below is on stable storage. A leader counts itself in the majority at this offset, not at the log end:
     /// what is not durable can be lost.
+    #[doc(alias("flushed offset", "synced offset"))]
     pub fn durable_end(&self) -> Offset {
         self.ends().durable_end
     }
 
     /// Everything below is committed, as far as [`update_high_watermark`](MetadataLog::update_high_watermark) was told.
     /// After open it is the end of the newest snapshot, or else the log start.
+    #[doc(alias("commit index"))]
     pub fn high_watermark(&self) -> Offset {
         self.ends().high_watermark
     }

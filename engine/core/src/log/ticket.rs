@@ -18,6 +18,7 @@ use std::task::Poll;
 /// Dropping a ticket changes nothing: the batch still becomes durable, or fails. If it fails and no caller receives that, the log refuses the
 /// next append of the leader with [`AppendError::EarlierFailed`], because its records may need those that are missing.
 #[must_use = "nothing is durable before the ticket says so"]
+#[doc(alias("completion handle"))]
 pub struct Ticket {
     pub(crate) appended: Appended,
     pub(crate) answer: Receiver<Outcome>,
@@ -40,6 +41,7 @@ impl Ticket {
     ///
     /// # Cancel safety
     /// Dropping the future loses nothing; call it again. The batch may become durable anyway.
+    #[doc(alias("fsync", "fdatasync", "flush", "RWF_DSYNC"))]
     pub async fn durable(&self) -> Result<Appended, AppendError> {
         match self.answer.get().await {
             Some(outcome) => outcome.map_err(Failed::deliver),

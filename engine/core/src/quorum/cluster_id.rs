@@ -36,6 +36,7 @@ impl Member {
     ///
     /// # Cancel safety
     /// A write that has begun continues. Call again to wait for it.
+    #[doc(alias("swap", "atomic rename", "meta.properties"))]
     pub async fn learn_cluster_id(&self, learned: &LearnedClusterId) -> Result<(), EngineError> {
         self.log().check_writable()?;
         let files = self.inner.identity.upgrade().ok_or(AppendError::Closed)?;

@@ -34,6 +34,7 @@ use std::sync::Arc;
 /// [`ErrorKind::LeadershipEnded`](crate::ErrorKind::LeadershipEnded).
 #[derive(Clone)]
 #[must_use = "a leadership that is dropped ends"]
+#[doc(alias("leader handle"))]
 pub struct Leadership {
     inner: Arc<LeaderState>,
     member: Member,
@@ -117,6 +118,7 @@ impl Leadership {
     ///
     /// # Cancel safety
     /// Call it again. It aborts a bootstrap that was interrupted, and writes it again.
+    #[doc(alias("bootstrap", "KIP-1170"))]
     pub async fn activate(&self) -> Result<(), EngineError> {
         let _only_activation = self.inner.activation.lock().await;
         if matches!(*self.inner.phase.lock(), Phase::Elected) {
@@ -157,6 +159,7 @@ impl Leadership {
     /// replay it; it begins or ends a transaction; there is no [`room`](Leadership::room) (`Retry`); or the
     /// leadership is not [active](Leadership::activate). An append without a record is refused too. These
     /// refusals change nothing, and the leadership continues.
+    #[doc(alias("propose"))]
     pub fn append<'a, R: Into<MetadataRecord<'a>>>(
         &self,
         records: impl IntoIterator<Item = R>,

@@ -27,6 +27,7 @@ impl Member {
     /// with records also becomes new if it starts with a missing or
     /// [outdated](crate::OpenReport::outdated_vote) `quorum-state`, unless it is the only voter. An only
     /// static voter is never new.
+    #[doc(alias("recovering replica", "amnesia"))]
     pub fn is_new_voter(&self) -> bool {
         self.forgotten().is_some()
     }

@@ -33,6 +33,7 @@ struct Waiting {
 
 /// Bytes taken from a budget. Dropping it gives them back.
 #[derive(Debug)]
+#[doc(alias("semaphore permit"))]
 pub(crate) struct Share {
     budget: Arc<Budget>,
     bytes: usize,

@@ -20,6 +20,7 @@ pub enum Role {
 /// How space for the active segment is allocated. Only the active segment has unused space at its end; it is removed
 /// durably at close, and before the first write to the next segment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[doc(alias("fallocate"))]
 pub enum Preallocation {
     /// As `Extend`, and zeros are written after the data: where a file system overwrites blocks in place, an append to
     /// written blocks has a cheaper sync than one to reserved blocks. While nothing is appended, the log writes up to this
@@ -96,6 +97,7 @@ pub struct LogConfig {
     /// A `Leadership` keeps each of its batches within this limit.
     pub batch_records_max: i32,
     /// Most bytes in one group commit. A single larger append is a group of its own.
+    #[doc(alias("group commit"))]
     pub group_bytes_max: usize,
     /// Most appends in one group commit. That of a follower can have many batches.
     pub group_batches_max: usize,
