@@ -25,7 +25,7 @@ Observers need at least two voters.";
 
 /// `Cargo.toml` asks for exactly this version.
 const PEER: &str = "raft-rs 0.7.0";
-const PEER_ROWS: [&str; 3] = ["3x0x10000x1x1", "3x0x100000x64x1", "1x0x1000000x8x1000"];
+const PEER_ROWS: [&str; 4] = ["1x0x10000x1x1", "3x0x10000x1x1", "3x0x100000x64x1", "1x0x1000000x8x1000"];
 /// Each of the three sides starts one round.
 const ROUNDS: usize = 3;
 const TURN_TIME: Duration = Duration::from_secs(5);
