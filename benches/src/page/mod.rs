@@ -1,5 +1,5 @@
-//! The figures for users. `docs/performance.json` selects the rows and has their values; the table in `docs/performance.md` and
-//! `docs/performance.svg` are rendered from it.
+//! The figures for users. `docs/performance.json` selects the rows and has their values. The table in
+//! `docs/performance.md`, its picture, and the table of the README are rendered from it.
 //!
 //! A program updates its own rows only. Higher is better for each number of a row, except for the p99. A row without a ratio is not shown.
 
@@ -14,7 +14,8 @@ use crate::place::{self, must};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
-/// The table is between these two lines of the page.
+const RUNS: &str = "docs/performance.json";
+/// The table is between these two lines of a page.
 const MARKERS: [&str; 2] = ["<!-- figures -->\n", "<!-- /figures -->\n"];
 
 /// One result of a program.
@@ -50,7 +51,7 @@ impl Figure {
     }
 }
 
-/// Updates the rows of `program`, and writes the three files. Figures without a row are ignored.
+/// Updates the rows of `program`, and writes the files. Figures without a row are ignored.
 ///
 /// # Panics
 /// If a row of the program has no figure, and on any I/O error.
@@ -104,28 +105,34 @@ fn shown_rows(run: &Value) -> impl Iterator<Item = &Value> {
 }
 
 /// The name and the content of each file.
-fn render(runs: &Value) -> [(&'static str, String); 3] {
-    let ([begin, end], page) = (MARKERS, read("performance.md"));
-    let (before, rest) = page.split_once(begin).expect("performance.md has the first marker");
-    let (_, after) = rest.split_once(end).expect("performance.md has the second marker");
+fn render(runs: &Value) -> [(&'static str, String); 4] {
     let shown = Value::from_iter(list(runs).iter().filter(|run| shown_rows(run).next().is_some()).cloned());
     [
-        ("performance.json", format!("{runs:#}\n")),
-        ("performance.md", format!("{before}{begin}{}{end}{after}", table::markdown(&shown))),
-        ("performance.svg", picture::svg(&shown)),
+        (RUNS, format!("{runs:#}\n")),
+        with_table("docs/performance.md", &table::markdown(&shown)),
+        with_table("README.md", &table::headlines(&shown)),
+        ("docs/performance.svg", picture::svg(&shown)),
     ]
+}
+
+fn with_table(name: &'static str, table: &str) -> (&'static str, String) {
+    let ([begin, end], page) = (MARKERS, read(name));
+    let (before, rest) = page.split_once(begin).unwrap_or_else(|| panic!("{name} lacks {begin}"));
+    let (_, after) = rest.split_once(end).unwrap_or_else(|| panic!("{name} lacks {end}"));
+
+    (name, format!("{before}{begin}{table}{end}{after}"))
 }
 
 #[expect(clippy::disallowed_methods, reason = "these files need not survive a power cut")]
 fn write(runs: &Value) {
     for (name, content) in render(runs) {
         must(std::fs::write(path(name), content), &path(name));
-        println!("written: docs/{name}");
+        println!("written: {name}");
     }
 }
 
 fn read_runs() -> Value {
-    must(read("performance.json").parse(), &path("performance.json"))
+    must(read(RUNS).parse(), &path(RUNS))
 }
 
 fn read(name: &str) -> String {
@@ -133,7 +140,7 @@ fn read(name: &str) -> String {
 }
 
 fn path(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs").join(name)
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(name)
 }
 
 fn machine() -> String {
@@ -160,29 +167,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_committed_page_and_picture_show_the_recorded_figures() {
+    fn the_committed_pages_and_picture_show_the_recorded_figures() {
         let runs = read_runs();
         if std::env::var_os("KRAFTLOG_WRITE_PAGE").is_some() {
             write(&runs);
         }
         for (name, content) in render(&runs) {
-            assert!(read(name) == content, "docs/{name} differs; run this test with KRAFTLOG_WRITE_PAGE=1");
-        }
-    }
-
-    #[test]
-    fn the_readme_repeats_only_ratios_that_are_recorded_for_their_peers() {
-        let (runs, readme) = (read_runs(), read("../README.md"));
-        let rows = Vec::from_iter(list(&runs).iter().flat_map(shown_rows));
-        let claims = readme.replace('*', "");
-        let parts = Vec::from_iter(claims.split(" times as fast as "));
-        assert!(parts.len() > 3, "the README has no figures");
-        for pair in parts.windows(2) {
-            let (figure, peer) = (pair[0].rsplit(' ').next(), pair[1].split([',', '\n']).next().unwrap());
-            let is_recorded = |row: &&Value| {
-                peer.contains(text(row, "peer").split(' ').next().unwrap()) && figure == Some(&ratio(row).1)
-            };
-            assert!(rows.iter().any(is_recorded), "README.md: {figure:?} times as fast as {peer}");
+            assert!(read(name) == content, "{name} differs; run this test with KRAFTLOG_WRITE_PAGE=1");
         }
     }
 

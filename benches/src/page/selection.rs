@@ -36,7 +36,7 @@ impl Selection {
         self.rows.iter().any(|row| is_row_of(row, name, peer))
     }
 
-    /// Updates the selected rows, and writes the three files.
+    /// Updates the selected rows, and writes the files.
     ///
     /// # Panics
     /// On any I/O error.

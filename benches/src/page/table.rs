@@ -1,4 +1,4 @@
-//! The table of the page, the notes of its rows, and the machine of each run.
+//! The table of the page, the notes of its rows, and the machine of each run. Also the table of the README.
 
 use super::{list, ratio, shown_rows, text};
 use serde_json::Value;
@@ -27,6 +27,22 @@ pub(super) fn markdown(runs: &Value) -> String {
     format!("{table}\n{}", machines(list(runs)))
 }
 
+/// The rows that have a `headline`, which names the measured `call` and its `work`.
+pub(super) fn headlines(runs: &Value) -> String {
+    let mut table = "| measured call | work | kraftlog | compared with | ratio |\n\
+                     | --- | --- | ---: | --- | ---: |\n"
+        .to_owned();
+
+    for row in list(runs).iter().flat_map(shown_rows) {
+        let Some(headline) = row.get("headline") else { continue };
+        let [call, work] = ["call", "work"].map(|key| text(headline, key));
+        let (ours, peer, (_, ratio)) = (rate_of(row, "ours"), text(row, "peer"), ratio(row));
+
+        table += &format!("| `{call}` | {work} | {ours} | {peer} | {ratio} |\n");
+    }
+    table
+}
+
 /// One sentence if all runs had the same machine. Otherwise, neighbours with one machine share a line.
 fn machines(runs: &[Value]) -> String {
     let groups = Vec::from_iter(runs.chunk_by(|one, next| one["machine"] == next["machine"]));
@@ -42,13 +58,16 @@ fn machines(runs: &[Value]) -> String {
 }
 
 fn line(row: &Value) -> String {
-    let [label, peer, unit] = ["label", "peer", "unit"].map(|key| text(row, key));
-    let [ours, theirs] =
-        ["ours", "theirs"].map(|side| row[side].as_f64().map_or("-".to_owned(), |value| rate(value, unit)));
+    let [label, peer] = ["label", "peer"].map(|key| text(row, key));
+    let [ours, theirs] = ["ours", "theirs"].map(|side| rate_of(row, side));
     let p99 = ["ours_p99", "theirs_p99"].into_iter().filter_map(|side| row[side].as_f64());
     let p99 = String::from_iter(p99.map(|seconds| format!(" {:.2} ms |", seconds * 1e3)));
 
     format!("| {label} | {peer} | {} | {ours} | {theirs} |{p99}\n", ratio(row).1)
+}
+
+fn rate_of(row: &Value, side: &str) -> String {
+    row[side].as_f64().map_or("-".to_owned(), |value| rate(value, text(row, "unit")))
 }
 
 /// `unit` is, for example, `/s` or `B/s`.
