@@ -5,7 +5,8 @@
 //! - `identity`: which topic gets a name; `pair`: what two replicas have in common; `leader`: which one has all
 //!   committed records; `placement`: the other replicas; `directories`: what becomes of each directory;
 //! - `configs`: the settings that must not delete anything; `later_settings`: those of a later state; `transactions`: how open ones end;
-//! - `matching`: which record of a coordinator is about an open transaction;
+//! - `matching`: which record of a coordinator is about an open transaction. If none is, the program asks
+//!   the operator, in its module `commands::restore::doubts`;
 //! - `guard`, `guard_ids`: what keeps a broker out before its join; `cautions`: what the restored state lacks;
 //! - `partition`, `topic`, `run`: all of this for one partition, one topic, and the cluster; `fitter`: what they add to;
 //! - `records`, `tasks`, `report`: the results; `doubt`: the refusals.
