@@ -1,5 +1,4 @@
-//! The part of `kraftlog.fit` that a comparison with the partitions needs. A restore with surveys writes this
-//! file, and `FitSummary` is the whole of it.
+//! The part of `kraftlog.fit` that the check of a start needs. A restore with surveys writes this file, and `FitSummary` is the whole of it.
 
 use super::report::NodeReport;
 use kraftlog_core::Epoch;
@@ -11,11 +10,6 @@ use std::collections::HashSet;
 pub(crate) const FIT: &str = "kraftlog.fit";
 /// The limit for the summary, and for each file of instructions.
 pub(crate) const FIT_BYTES_MAX: usize = 1 << 30;
-
-/// True if the last record of this log is from a restore with surveys.
-pub(crate) async fn ends_with_fit(disk: &dyn Disk, log: &NodeReport) -> bool {
-    empty_partitions(disk, log).await.is_some()
-}
 
 /// If this log ends with a fit: the names of the partitions that were empty or missing in all surveys. A file that cannot be read
 /// shows no fit.

@@ -3,8 +3,8 @@
 use super::copy::LogCopy;
 use super::error::RestoreError;
 use super::old_files::old_files;
+use super::reach::ends_with_fit;
 use super::request::RestoreRequest;
-use crate::offline::fit_file::ends_with_fit;
 use crate::offline::judge::partitions::{partition_findings, unknown_partitions};
 use crate::offline::missing_replicas::{BrokerDisks, has_other_brokers};
 use crate::offline::{Finding, Kind, Point, Remedy, StateError, state_at};
