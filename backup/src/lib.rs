@@ -16,6 +16,7 @@
 // - `clock`: which times of backups the retention and `--at` believe; `read::wrong_clock`: inside one backup;
 // - `store::location`: whether a folder is a store;
 // - `origin`: which damaged directory is still backed up; `source::origin_findings`: how its readers know.
+
 mod archive;
 mod clock;
 mod error;

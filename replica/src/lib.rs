@@ -11,6 +11,7 @@
 
 // `protocol::retry` decides when an observer stops after a failure. `needs_leaders_snapshot` in `driver`
 // decides when it takes the snapshots of the leader.
+
 mod changed;
 mod checksums;
 mod config;

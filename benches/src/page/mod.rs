@@ -14,7 +14,7 @@ use crate::place::{self, must};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
-const RUNS: &str = "docs/performance.json";
+const RUNS_FILE: &str = "docs/performance.json";
 /// The table is between these two lines of a page.
 const MARKERS: [&str; 2] = ["<!-- figures -->\n", "<!-- /figures -->\n"];
 
@@ -108,9 +108,9 @@ fn shown_rows(run: &Value) -> impl Iterator<Item = &Value> {
 fn render(runs: &Value) -> [(&'static str, String); 4] {
     let shown = Value::from_iter(list(runs).iter().filter(|run| shown_rows(run).next().is_some()).cloned());
     [
-        (RUNS, format!("{runs:#}\n")),
+        (RUNS_FILE, format!("{runs:#}\n")),
         with_table("docs/performance.md", &table::markdown(&shown)),
-        with_table("README.md", &table::headlines(&shown)),
+        with_table("README.md", &table::for_readme(&shown)),
         ("docs/performance.svg", picture::svg(&shown)),
     ]
 }
@@ -132,7 +132,7 @@ fn write(runs: &Value) {
 }
 
 fn read_runs() -> Value {
-    must(read(RUNS).parse(), &path(RUNS))
+    must(read(RUNS_FILE).parse(), &path(RUNS_FILE))
 }
 
 fn read(name: &str) -> String {
@@ -174,6 +174,17 @@ mod tests {
         }
         for (name, content) in render(&runs) {
             assert!(read(name) == content, "{name} differs; run this test with KRAFTLOG_WRITE_PAGE=1");
+        }
+    }
+
+    /// The text around that table refers to its rows.
+    #[test]
+    fn each_row_of_the_readme_has_a_figure() {
+        let runs = read_runs();
+        let rows = list(&runs).iter().flat_map(|run| list(&run["rows"]));
+
+        for row in rows.filter(|row| row.get("headline").is_some()) {
+            assert!(!row["ratio"].is_null(), "measure {} again, with --missing", row["name"]);
         }
     }
 

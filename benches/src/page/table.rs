@@ -28,7 +28,7 @@ pub(super) fn markdown(runs: &Value) -> String {
 }
 
 /// The rows that have a `headline`, which names the measured `call` and its `work`.
-pub(super) fn headlines(runs: &Value) -> String {
+pub(super) fn for_readme(runs: &Value) -> String {
     let mut table = "| measured call | work | kraftlog | compared with | ratio |\n\
                      | --- | --- | ---: | --- | ---: |\n"
         .to_owned();

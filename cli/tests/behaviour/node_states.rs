@@ -112,7 +112,7 @@ fn a_refusal_names_its_proof() {
     for (name, proof) in PROVEN {
         let place = state(name);
         says(&place, "check-start --for kafka", 1, proof);
-        says(&place, "restore --from copy", 5, proof);
+        says(&place, "restore --from copy", 5, proof).expect(5, "does not match the partitions");
     }
 
     let place = state("one-older-log");

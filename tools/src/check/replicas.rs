@@ -17,7 +17,7 @@ enum Absence {
     MayLeadEmpty,
     OfFollower,
     AfterRestore,
-    WithoutTrace,
+    MissingOrMoved,
     OfOnlyReplica,
     NeedsLeader,
 }
@@ -92,7 +92,7 @@ fn of_missing(
             Absence::OfFollower
         }
         (_, None) if is_just_restored && has_other_brokers => Absence::AfterRestore,
-        (_, None) => Absence::WithoutTrace,
+        (_, None) => Absence::MissingOrMoved,
         (Eligibility::OnlyReplica, Some(_)) => Absence::OfOnlyReplica,
         (_, Some(_)) => Absence::NeedsLeader,
     };
@@ -113,7 +113,7 @@ fn cause(absence: Absence, alike: &[MissingReplica], has_other_brokers: bool) ->
         Absence::MayLeadEmpty => Cause::EmptyReplicaMayLead { first, count, proof: proof() },
         Absence::OfFollower => Cause::FollowersMissing { first, count },
         Absence::AfterRestore => Cause::PartitionsMissingAfterRestore { first, count },
-        Absence::WithoutTrace => Cause::PartitionsMissingOrMoved { first, count, has_other_brokers },
+        Absence::MissingOrMoved => Cause::PartitionsMissingOrMoved { first, count, has_other_brokers },
         Absence::OfOnlyReplica => Cause::PartitionsMissing { first, count },
         Absence::NeedsLeader => Cause::ReplicaNeedsLeader { first, proof: proof() },
     }

@@ -32,7 +32,7 @@ pub struct Finding {
     pub remedy: Remedy,
     pub(crate) fix: Option<Fix>,
     /// True if it comes from a comparison with the partitions. The log itself can be intact.
-    pub(crate) is_mismatch: bool,
+    pub(crate) is_partition_mismatch: bool,
 }
 
 /// A change of the file of a finding.
@@ -64,7 +64,7 @@ impl Finding {
             cause: None,
             remedy,
             fix: None,
-            is_mismatch: false,
+            is_partition_mismatch: false,
         }
     }
 

@@ -38,6 +38,7 @@
 // - `truncation`, and `replaces_committed` in `compare`: a log has lost records, and then continued;
 // - `older_voter`: another log shows that an only voter has lost records, or confirms its end;
 // - `missing_replicas`: the partitions that a broker lacks. The engine's `Mismatch::refuses` judges them.
+
 mod age;
 pub(crate) mod chain;
 mod changes;

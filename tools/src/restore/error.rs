@@ -240,7 +240,7 @@ pub enum RestoreError {
     )]
     NewerOwnLog { missing: Box<Missing> },
     /// `lacks_records` is true if the copy can be used, but lacks records, or may lack them.
-    #[error("the log in {} {}", dir.display(), if finding.is_mismatch { "does not match the partitions" } else { "is not sound" })]
+    #[error("the log in {} {}", dir.display(), if finding.is_partition_mismatch { "does not match the partitions" } else { "is not sound" })]
     Unsound {
         dir: PathBuf,
         #[source]

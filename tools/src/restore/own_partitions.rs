@@ -140,7 +140,7 @@ async fn missing(
 
     let kind = if worst.refuses(standing) { Kind::LostRecords } else { Kind::PartitionsMissing };
     let mut finding = Finding::new(kind, &copy.report.part_dir, expected, found);
-    finding.is_mismatch = true;
+    finding.is_partition_mismatch = true;
     if worst.refuses(standing) {
         finding.remedy = FOR_RESTORE;
         finding.cause = Some(match worst.trace {

@@ -133,7 +133,7 @@ fn finding(all: &[UnknownPartition], log: &NodeReport, standing: Standing) -> Fi
 
     let expected = format!("{expected} {}", first.path.display());
     let lost = Finding::new(Kind::LostRecords, &log.part_dir, expected, found(all, is_just_restored));
-    let lost = Finding { cause: Some(cause), remedy, is_mismatch: true, ..lost };
+    let lost = Finding { cause: Some(cause), remedy, is_partition_mismatch: true, ..lost };
     if proof.is_some() { lost } else { lost.as_note(FOR_SUSPICION) }
 }
 
