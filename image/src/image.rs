@@ -15,7 +15,6 @@ use std::sync::Arc;
 /// The default is the state before any record. Two images are equal if they have no [differences](Image::differences):
 /// [`provenance`](Image::provenance) and [`incomplete`](Image::incomplete) are not compared.
 #[derive(Debug, Clone, Default)]
-#[doc(alias("state machine"))]
 pub struct Image {
     pub(crate) state: Arc<State>,
     pub(crate) provenance: Provenance,

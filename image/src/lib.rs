@@ -54,7 +54,9 @@ mod write;
 pub use difference::Difference;
 pub use error::{Conflict, ReplayError};
 pub use event::{Event, Leadership};
-pub use image::{Image, Provenance};
+#[doc(alias("state machine"))]
+pub use image::Image;
+pub use image::Provenance;
 pub use incomplete::{Incomplete, Missing};
 pub use journal::Journal;
 pub use load::SnapshotLoader;

@@ -17,6 +17,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+#[doc(alias("fsck", "consistency check"))]
 pub use crate::offline::run::verify;
 pub use crate::offline::{
     Agreement, Comparison, Finding, Kind, LogSummary, NodeReport, Progress, Remedy, Report, Target, Task,

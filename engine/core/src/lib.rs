@@ -106,6 +106,8 @@ pub mod snapshot;
 mod sync;
 mod values;
 
+// The alias of a type or a function is at its re-export. The search of rustdoc misses it in a private module.
+
 pub use contents::log::Ends;
 pub use contents::observed::Watch;
 #[allow(deprecated, reason = "for programs of earlier releases")]
@@ -115,25 +117,37 @@ pub use files::dir::{DirError, MetadataDir};
 pub use log::append::Permit;
 pub use log::append_as_follower::FollowerAppend;
 pub use log::fetch::{FetchAnswer, FetchError, FetchOutcome};
+#[doc(alias("WAL", "write-ahead log", "journal"))]
 pub use log::handle::MetadataLog;
 pub use log::replay::{Replay, ReplayBatch, ReplayError, Replayed};
+#[doc(alias("completion handle"))]
 pub use log::ticket::Ticket;
 pub use log::vote::QuorumStateFile;
 pub use metrics::{Metrics, latency::LatencyHistogram};
-pub use values::config::{LogConfig, LogConfigError, Preallocation, Role};
+#[doc(alias("fallocate"))]
+pub use values::config::Preallocation;
+pub use values::config::{LogConfig, LogConfigError, Role};
 pub use values::conflict::ReplayConflict;
-pub use values::election::{Election, ReplicaKey};
-pub use values::error::{ErrorKind, Fenced};
+#[doc(alias("hard state"))]
+pub use values::election::Election;
+pub use values::election::ReplicaKey;
+pub use values::error::ErrorKind;
+#[doc(alias("poisoned", "fail-stop"))]
+pub use values::error::Fenced;
 pub use values::hold::RetentionHold;
-pub use values::ids::{Endpoint, Epoch, Leader, NodeId, Offset, SnapshotId, Voter, VoterSet};
+#[doc(alias("term"))]
+pub use values::ids::Epoch;
+#[doc(alias("checkpoint"))]
+pub use values::ids::SnapshotId;
+pub use values::ids::{Endpoint, Leader, NodeId, Offset, Voter, VoterSet};
 pub use values::outcome::append::{AppendError, Appended};
 pub use values::outcome::close::{CloseError, CloseReport, WaitError};
 pub use values::outcome::delete::{CleaningFailure, DeleteError};
 pub use values::outcome::epoch::{EpochError, LeadError, LeaderChangeError};
 pub use values::outcome::open_error::{Evidence, OpenError, ValidAfter};
-pub use values::outcome::open_report::{
-    LostEnd, NoSpace, OpenReport, OutdatedVote, Scanned, StateFault, TornTail,
-};
+#[doc(alias("crash recovery"))]
+pub use values::outcome::open_report::OpenReport;
+pub use values::outcome::open_report::{LostEnd, NoSpace, OutdatedVote, Scanned, StateFault, TornTail};
 pub use values::outcome::read::{Fetched, Isolation, ReadError};
 pub use values::outcome::truncate::TruncateError;
 pub use values::outcome::vote::{QuorumWriteError, VoteOutcome};

@@ -39,7 +39,6 @@ type TaskFn = Box<dyn FnOnce() -> LocalFuture<'static, ()> + Send>;
 /// - If the runtime is dropped, the log continues on a thread. An append that is in the ring at that moment has an unknown outcome,
 ///   which fences the log.
 #[derive(Clone)]
-#[doc(alias("writer task", "I/O thread"))]
 pub struct LocalExecutor {
     to_spawn: Arc<Closing<TaskFn>>,
     is_tokio_uring: bool,

@@ -23,6 +23,7 @@ mod seat;
 mod unblock;
 
 pub use crate::place::{move_for_write, move_to_helper, move_to_task, yield_task};
+#[doc(alias("writer task", "I/O thread"))]
 pub use local_executor::LocalExecutor;
 pub use unblock::{UnblockDrop, unblock};
 

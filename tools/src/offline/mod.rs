@@ -76,7 +76,9 @@ pub use excerpt::{Excerpt, ExcerptFile};
 pub use finding::Finding;
 pub use history::{EPOCH_DISTANCE, EpochStart, History, LastRestore, Relation};
 pub use kind::{Kind, Remedy, Verdict};
-pub use place::{Place, Target};
+#[doc(alias("resolved path"))]
+pub use place::Place;
+pub use place::Target;
 pub use progress::{Progress, Task};
 pub use report::{Agreement, Comparison, LogSummary, NodeReport, Report};
 pub use request::{VerifyError, VerifyOptions};

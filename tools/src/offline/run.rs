@@ -25,7 +25,6 @@ const PAUSE: Duration = Duration::from_millis(250);
 ///
 /// # Cancel safety
 /// Dropping the future has no effect.
-#[doc(alias("fsck", "consistency check"))]
 pub async fn verify(
     disk: &dyn Disk,
     rt: &dyn Rt,

@@ -27,7 +27,6 @@ use std::sync::Arc;
 /// the node locked. All futures are cancel safe; a thread can wait for them with [`block_on`](crate::io::rt::block_on).
 #[derive(Clone)]
 #[must_use = "a loader that is dropped stops"]
-#[doc(alias("apply loop"))]
 pub struct Loader {
     log: MetadataLog,
     published: Arc<Observed<Published>>,

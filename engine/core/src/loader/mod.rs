@@ -46,5 +46,6 @@ mod state;
 mod status;
 
 pub use error::LoadError;
+#[doc(alias("apply loop"))]
 pub use handle::Loader;
 pub use status::LoaderStatus;

@@ -198,7 +198,6 @@ use std::sync::Arc;
 /// | [`append_leader_change`](Self::append_leader_change) | you begin an epoch without [`become_leader`](Self::become_leader), which calls it | the voters | it fails |
 /// | [`append_at`](Self::append_at) | you assign offsets and decide who leads yourself | one batch | it fails |
 #[derive(Clone)]
-#[doc(alias("WAL", "write-ahead log", "journal"))]
 pub struct MetadataLog {
     handle: Arc<Handle>,
 }

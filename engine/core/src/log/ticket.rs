@@ -18,7 +18,6 @@ use std::task::Poll;
 /// Dropping a ticket changes nothing: the batch still becomes durable, or fails. If it fails and no caller receives that, the log refuses the
 /// next append of the leader with [`AppendError::EarlierFailed`], because its records may need those that are missing.
 #[must_use = "nothing is durable before the ticket says so"]
-#[doc(alias("completion handle"))]
 pub struct Ticket {
     pub(crate) appended: Appended,
     pub(crate) answer: Receiver<Outcome>,

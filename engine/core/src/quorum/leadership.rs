@@ -34,7 +34,6 @@ use std::sync::Arc;
 /// [`ErrorKind::LeadershipEnded`](crate::ErrorKind::LeadershipEnded).
 #[derive(Clone)]
 #[must_use = "a leadership that is dropped ends"]
-#[doc(alias("leader handle"))]
 pub struct Leadership {
     inner: Arc<LeaderState>,
     member: Member,

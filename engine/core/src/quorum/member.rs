@@ -36,7 +36,6 @@ use std::time::Duration;
 /// Clones share it, and any of its calls may run at the same time. You can drop each future: a vote or an epoch may then be stored
 /// anyway, which is safe.
 #[derive(Clone)]
-#[doc(alias("Raft node", "RawNode"))]
 pub struct Member {
     pub(super) inner: Arc<Inner>,
 }

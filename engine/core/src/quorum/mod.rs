@@ -58,7 +58,10 @@ pub use crate::contents::replicas::Replica;
 pub use builder::MemberBuilder;
 pub use error::QuorumError;
 pub use follower::Follower;
-pub use leadership::{Commit, Leadership};
+pub use leadership::Commit;
+#[doc(alias("leader handle"))]
+pub use leadership::Leadership;
+#[doc(alias("Raft node", "RawNode"))]
 pub use member::Member;
 pub use messages::{
     Answer, BeginEpochRequest, Cluster, EndEpochRequest, FetchReply, FetchRequest, Refusal, Request,

@@ -25,8 +25,8 @@ impl Member {
     ///
     /// It may replace a lost disk. So it counts only in an election in which all voters take part. A voter
     /// with records also becomes new if it starts with a missing or
-    /// [outdated](crate::OpenReport::outdated_vote) `quorum-state`, unless it is the only voter. An only
-    /// static voter is never new.
+    /// [outdated](crate::OpenReport::outdated_vote) `quorum-state`, unless it is the only voter. A format
+    /// does not make an only static voter new.
     #[doc(alias("recovering replica", "amnesia"))]
     pub fn is_new_voter(&self) -> bool {
         self.forgotten().is_some()

@@ -20,7 +20,6 @@ pub enum Role {
 /// How space for the active segment is allocated. Only the active segment has unused space at its end; it is removed
 /// durably at close, and before the first write to the next segment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[doc(alias("fallocate"))]
 pub enum Preallocation {
     /// As `Extend`, and zeros are written after the data: where a file system overwrites blocks in place, an append to
     /// written blocks has a cheaper sync than one to reserved blocks. While nothing is appended, the log writes up to this

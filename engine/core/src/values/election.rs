@@ -42,7 +42,6 @@ impl From<ReplicaKey> for Vote {
 /// The epoch of a node, with its vote and its leader in that epoch. All of it is durable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[non_exhaustive]
-#[doc(alias("hard state"))]
 pub struct Election {
     /// The epoch in `quorum-state`, or the last one of the log if that is higher.
     pub epoch: Epoch,

@@ -37,7 +37,6 @@ pub enum ErrorKind {
     "the log is fenced after an error with {} and writes nothing more; remove the cause, then open it again to find out what is durable",
     cause.path.display()
 )]
-#[doc(alias("poisoned", "fail-stop"))]
 pub struct Fenced {
     /// The first failure.
     #[source]

@@ -51,7 +51,6 @@ impl fmt::Display for Offset {
 /// Leader epoch: each new leader gets a higher one. 0 is the epoch before the first leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
-#[doc(alias("term"))]
 pub struct Epoch(pub i32);
 
 impl Epoch {
@@ -98,7 +97,6 @@ impl fmt::Display for Leader {
 /// its suffix.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
-#[doc(alias("checkpoint"))]
 pub struct SnapshotId {
     /// The first offset that is not included.
     pub end_offset: Offset,

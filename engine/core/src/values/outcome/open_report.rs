@@ -79,7 +79,6 @@ pub struct NoSpace {
 /// What [`MetadataLog::open`](crate::MetadataLog::open) found and did. `Display` is a text for operators.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
-#[doc(alias("crash recovery"))]
 pub struct OpenReport {
     /// The partition directory.
     pub path: PathBuf,
