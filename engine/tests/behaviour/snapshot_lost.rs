@@ -68,7 +68,7 @@ on_every_backend! {
         check(&|place, _| place.put_segment(30, &batch(30, 1, 1)));
         check(&|place, newest| {
             place.put_segment(15, &batch(15, 1, 1));
-            place.truncate(newest, 10);
+            place.write(newest, &place.read(newest)[..10]);
         });
     }
 
