@@ -769,6 +769,8 @@ fn a_kraft_version_of_a_newer_release_is_not_restored() {
         } else {
             bytes.extend(newer(1131));
         }
+        // A snapshot is read-only.
+        std::fs::remove_file(place.path(&path)).unwrap();
         place.write(&path, bytes);
         let (_, report) = unchanged_json(&place, &["verify", "backup"]);
         assert!(names(&report, "findings").contains(&"UnsupportedKRaftVersion"), "{report:#}");

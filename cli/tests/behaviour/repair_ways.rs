@@ -81,7 +81,8 @@ fn the_repair_that_a_start_advises_for_a_damaged_snapshot_brings_the_topic_back(
     block_on(node.unchecked_log().delete_before(id)).unwrap();
     members::stop(node);
 
-    let damage = format!("cp -r d1 whole && truncate -s 50 d1/__cluster_metadata-0/{id}.checkpoint");
+    let snapshot = format!("d1/__cluster_metadata-0/{id}.checkpoint");
+    let damage = format!("cp -r d1 whole && chmod u+w {snapshot} && truncate -s 50 {snapshot}");
     place.shell(&damage).expect(0, "");
     let refusal = format!("{:#}", quorum.try_start(1).unwrap_err());
     assert!(refusal.contains("`kraftlog repair --from COPY`"), "{refusal}");
