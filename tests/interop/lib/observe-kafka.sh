@@ -55,7 +55,9 @@ measure_beside_kafka() { # both fetch from a Kafka leader
     time_until ours '^caught up' && stop_node ours || return 1
     ours="$ms ms, $kib KiB"
     start_node kafka "$cluster/2.properties"
-    time_until kafka 'finished catching up to the current high water mark' && same_bytes ours 2 "$(head -1 "$cluster/topics.out")" || return 1
+    time_until kafka 'finished catching up to the current high water mark' || return 1
+    # The high watermark of a follower is at most the end of its own log, so Kafka can say that before it has all records.
+    until_true same_bytes ours 2 "$(head -1 "$cluster/topics.out")" || return 1
     stop_all
     said="100,000 partitions: kraftlog $ours; Kafka $ms ms, $kib KiB; $said"
 }
