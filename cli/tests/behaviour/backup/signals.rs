@@ -4,7 +4,7 @@ use super::{back_up, place};
 use crate::observe::quorum::{Observing, listen, quorum};
 use crate::support::{Place, Running, binary, left_overs};
 use rustix::process::Signal;
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 /// An operator saw: "After Ctrl-\, the decrypted log was still in /tmp."
 #[test]
@@ -13,6 +13,7 @@ fn each_signal_of_a_person_or_a_supervisor_removes_the_unpacked_backup() {
     back_up(&place, "late --to store");
     let tmp = place.path("tmp");
     std::fs::create_dir_all(&tmp).unwrap();
+    place.shell("mkfifo unread").expect(0, "");
 
     let stopping = [Signal::INT, Signal::TERM, Signal::HUP];
     let aborting = [Signal::QUIT, Signal::ABORT, Signal::ALARM, Signal::USR1, Signal::USR2, Signal::XCPU];
@@ -22,15 +23,14 @@ fn each_signal_of_a_person_or_a_supervisor_removes_the_unpacked_backup() {
             continue;
         }
 
-        // The shell of kraftlog waits for its input, and keeps the backup unpacked meanwhile.
-        let (input, _open_end) = std::io::pipe().unwrap();
+        // The output does not fit into a pipe, so `dump` waits for a reader, and keeps the backup unpacked meanwhile.
         let mut command = Command::new("sh");
-        command.args(["-c", r#"ulimit -c 0; exec "$0" shell store"#]).arg(binary());
-        command.current_dir(place.path("")).env("TMPDIR", &tmp).stdin(Stdio::from(input));
+        command.args(["-c", r#"ulimit -c 0; exec "$0" dump store 1<>unread"#]).arg(binary());
+        command.current_dir(place.path("")).env("TMPDIR", &tmp);
 
-        let shell = Running::start(&mut command, &tmp);
-        shell.send(signal);
-        assert_eq!(shell.ended_by(), Some(signal.as_raw()));
+        let dump = Running::start(&mut command, &tmp);
+        dump.send(signal);
+        assert_eq!(dump.ended_by(), Some(signal.as_raw()));
         assert!(left_overs(&tmp).is_empty(), "{signal:?}");
     }
 }
