@@ -8,7 +8,7 @@ export RELEASED_0_1_2=44077b023ecc5a148b0ca7744ff39b7210f42eb5
 # Another part must find the false alarms of this release.
 export RELEASED_0_1_3=3c8d9fca053301a6a3c50a85066dd7dfd01d051b
 # The newest released commit. Its public API must stay. It has that of the earlier releases, but for the changes that its `docs/upgrading.md` lists.
-export RELEASED=3c8d9fca053301a6a3c50a85066dd7dfd01d051b
+export RELEASED=22257f02f41cee0222d11907575d806d62f62e30
 # The last release with the number 0.1.0. A benchmark and a part of `long` compare with it.
 export RELEASED_0_1_0=d5ff22324b25f45b1a9713ab89591f79fa3bb9fe
 # `lint-scripts` leaves out the scripts of this release.

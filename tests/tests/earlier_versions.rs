@@ -18,7 +18,7 @@ use kraftlog_tests::fixtures;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-const FIXTURES: [&str; 14] = [
+const FIXTURES: [&str; 17] = [
     "5798dd5-closed",
     "5798dd5-killed",
     "20c419b-closed",
@@ -33,6 +33,9 @@ const FIXTURES: [&str; 14] = [
     "3c8d9fc-closed",
     "3c8d9fc-killed",
     "3c8d9fc-damaged",
+    "22257f0-closed",
+    "22257f0-killed",
+    "22257f0-damaged",
 ];
 
 /// Epoch and value of records, by offset.
@@ -73,6 +76,8 @@ fn an_observer_reads_everything_only_if_an_earlier_version_has_recorded_damage()
         ("44077b0-damaged", Scanned::All),
         ("3c8d9fc-closed", Scanned::Tail),
         ("3c8d9fc-damaged", Scanned::All),
+        ("22257f0-closed", Scanned::Tail),
+        ("22257f0-damaged", Scanned::All),
     ] {
         let dir = fixtures::capture(&format!("earlier-versions/{name}")).unpack();
         let mut config = LogConfig::default();

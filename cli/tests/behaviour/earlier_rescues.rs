@@ -36,7 +36,7 @@ macro_rules! on_fixtures {
     };
 }
 
-on_fixtures!(of_0_1_1 = "461a6c0", of_0_1_2 = "44077b0", of_0_1_3 = "3c8d9fc"; [
+on_fixtures!(of_0_1_1 = "461a6c0", of_0_1_2 = "44077b0", of_0_1_3 = "3c8d9fc", of_0_1_4 = "22257f0"; [
     each_backup_has_all_records_of_its_directory,
     a_new_backup_continues_the_line_of_each_store,
     a_restore_takes_the_surveys_and_gives_the_brokers_the_same_tasks,
@@ -49,15 +49,26 @@ on_fixtures!(of_0_1_1 = "461a6c0", of_0_1_2 = "44077b0", of_0_1_3 = "3c8d9fc"; [
 ]);
 
 on_fixtures!(with_markers = "44077b0-markers", with_copies = "44077b0-copies",
-    with_markers_of_0_1_3 = "3c8d9fc-markers", with_copies_of_0_1_3 = "3c8d9fc-copies"; [
+    with_markers_of_0_1_3 = "3c8d9fc-markers", with_copies_of_0_1_3 = "3c8d9fc-copies",
+    with_markers_of_0_1_4 = "22257f0-markers", with_copies_of_0_1_4 = "22257f0-copies"; [
     brokers_join_a_restored_log_with_the_same_result,
     a_join_is_recognized_and_undone_byte_for_byte,
 ]);
 
-on_fixtures!(guarded_0_1_2 = "44077b0", guarded_0_1_3 = "3c8d9fc"; [
+on_fixtures!(guarded_0_1_2 = "44077b0", guarded_0_1_3 = "3c8d9fc", guarded_0_1_4 = "22257f0"; [
     a_join_ends_the_transactions_and_passes_the_guard,
     a_settings_script_ends_its_suspension_with_this_program,
     a_store_with_records_that_are_not_understood_is_restored_and_continued,
+]);
+
+on_fixtures!(fit_of_0_1_3 = "3c8d9fc", fit_of_0_1_4 = "22257f0"; [
+    the_fixtures_have_a_fit_and_a_join_of_version_3,
+    a_restored_log_knows_the_copies_that_its_restore_has_seen,
+]);
+
+on_fixtures!(with_doubts_of_0_1_4 = "22257f0"; [
+    a_backup_of_a_damaged_directory_has_its_state_and_each_reader_repeats_its_findings,
+    an_unseen_leader_with_an_open_transaction_does_not_join,
 ]);
 
 fn each_backup_has_all_records_of_its_directory(prefix: &str) {
@@ -306,19 +317,18 @@ fn a_store_with_records_that_are_not_understood_is_restored_and_continued(prefix
     assert_eq!(Path::new(&first).parent(), Path::new(&new).parent());
 }
 
-#[test]
-fn the_fixtures_have_a_fit_and_a_join_of_version_3() {
+fn the_fixtures_have_a_fit_and_a_join_of_version_3(prefix: &str) {
     let instructions = format!("d1/{PART_DIR}/kraftlog.fit-11");
 
-    for (fixture, path) in [("3c8d9fc-restored", &*instructions), ("3c8d9fc-joined", "11a/kraftlog.join")] {
-        let stored: Value = serde_json::from_slice(&unpacked(fixture).read(path)).unwrap();
+    for (step, path) in [("restored", &*instructions), ("joined", "11a/kraftlog.join")] {
+        let place = unpacked(&format!("{prefix}-{step}"));
+        let stored: Value = serde_json::from_slice(&place.read(path)).unwrap();
         assert_eq!(stored["version"], 3, "{path}");
     }
 }
 
-#[test]
-fn a_restored_log_knows_the_copies_that_its_restore_has_seen() {
-    let place = unpacked("3c8d9fc-sources");
+fn a_restored_log_knows_the_copies_that_its_restore_has_seen(prefix: &str) {
+    let place = unpacked(&format!("{prefix}-sources"));
 
     let stored: Value = serde_json::from_slice(&place.read(&format!("d1/{PART_DIR}/kraftlog.fit"))).unwrap();
     let summary = rt::block_on(FitSummary::read(&*PortableDisk::new(), &place.path("d1"))).unwrap();
@@ -327,6 +337,48 @@ fn a_restored_log_knows_the_copies_that_its_restore_has_seen() {
 
     let without_backup = "restore -c F --older-copy older --from 11.json --from 12.json --from 13.json";
     run(&place, &format!("{without_backup} --output json"), 0, "backup (a copy of the earlier restore)");
+}
+
+fn a_backup_of_a_damaged_directory_has_its_state_and_each_reader_repeats_its_findings(prefix: &str) {
+    let place = unpacked(&format!("{prefix}-findings"));
+    place.unpack("single-node-4.4.0/three-runs", "sound");
+    place.write("F", STATIC);
+
+    let findings = place.shell("tar -xzOf one.tar.gz kraftlog.findings").expect(0, "CorruptBatch").out;
+    assert!(findings.contains("QuorumStateInvalid"), "{findings}");
+
+    for backup in ["store", "one.tar.gz"] {
+        for (command, code) in [("verify", 1), ("diff sound", 0), ("restore -c F --from", 0)] {
+            let ran = run(&place, &format!("{command} {backup}"), code, "a directory that was not sound");
+            let text = ran.out + &ran.err;
+            assert!(findings.lines().all(|finding| text.contains(finding)), "{command} {backup}: {text}");
+        }
+    }
+
+    // Only an intact backup counts for the retention.
+    let are_intact = backups(&place, "store").into_iter().map(|archive| {
+        serde_json::from_slice::<Manifest>(&place.read(&format!("{archive}.json"))).unwrap().is_intact()
+    });
+    assert_eq!(Vec::from_iter(are_intact), [true, false]);
+
+    run(&place, "restore -c F --from store --yes", 0, "Restored");
+    let [restored, original] =
+        ["d1", "sound"].map(|dir| run(&place, &format!("shell {dir} ls /image/topics/byName"), 0, "").out);
+    assert_eq!(restored, original);
+}
+
+fn an_unseen_leader_with_an_open_transaction_does_not_join(prefix: &str) {
+    let place = unpacked(&format!("{prefix}-unseen-leaders"));
+    place.unpack("deleted-topic-4.4.0/cluster", "cluster");
+    place.shell("mv cluster/1? .").expect(0, "");
+
+    let stored: Value =
+        serde_json::from_slice(&place.read(&format!("1/{PART_DIR}/kraftlog.fit-13"))).unwrap();
+    let leader = stored["unseenLeaders"][0].as_str().unwrap();
+    assert!(leader.starts_with("payments-0."), "{leader}");
+
+    run(&place, "restore -c 11.properties --join --from 1 --yes", 0, "has joined");
+    run(&place, "restore -c 13.properties --join --from 1 --yes", 5, "has an open transaction");
 }
 
 /// The stores, their key, and the directories of which they have backups.

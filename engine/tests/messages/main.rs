@@ -7,6 +7,7 @@
 use kraftlog_tests::support;
 
 mod bad_bytes;
+mod earlier_versions;
 mod encoding;
 mod extreme_values;
 #[allow(dead_code, reason = "the behaviour tests use the rest")]
