@@ -39,6 +39,7 @@ mod config_error;
 mod config_refusal;
 pub(crate) mod ensemble;
 mod error;
+mod fetch_limits;
 pub(crate) mod findings;
 mod identity_files;
 mod learned;
@@ -68,6 +69,8 @@ pub use timers::Timers;
 
 pub(crate) use cluster_id::fault as cluster_id_fault;
 pub(crate) use ensemble::{FORMAT_MARKER, JOIN_INTERRUPTED, USE_ONE_NAME, check_distinct};
+#[cfg(feature = "loader")]
+pub(crate) use fetch_limits::FetchLimits;
 pub(crate) use identity_files::IdentityFiles;
 pub(crate) use survey::{DirSurvey, survey};
 
@@ -77,6 +80,7 @@ use crate::values::config::LogConfig;
 use crate::values::ids::NodeId;
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::OpenReport;
+use crate::values::target::target;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::task::unblock;
 use kraftlog_io::{BackendChoice, BackendReport, LocalExecutor, Rt};
@@ -222,6 +226,10 @@ impl Node {
         backend: BackendReport,
         resolve: fn(&Path) -> Result<PathBuf, DirError>,
     ) -> Result<Node, StartError> {
+        for error in fetch_limits::ignored(config.settings()) {
+            tracing::warn!(target: target!(), "{error}; the node ignores this setting");
+        }
+
         let start = Starting { config, cluster_id: options.cluster_id, rt };
         let plan = start.look().await?;
 
