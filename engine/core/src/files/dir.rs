@@ -233,9 +233,15 @@ impl MetadataDir {
     pub(crate) fn hold(&self) -> DirInUse {
         DirInUse { held: Arc::clone(&self.held), inner: Arc::downgrade(&self.inner), kept: OnceLock::new() }
     }
+
+    /// Keeps the lock, but is no handle: another open waits for its drop.
+    pub(crate) fn for_lane(self) -> MetadataDir {
+        MetadataDir { inner: self.inner, held: Arc::default() }
+    }
 }
 
 /// The directory as the handles of a log have it: without its lock.
+#[derive(Default)]
 pub(crate) struct DirInUse {
     held: Arc<Held>,
     inner: Weak<DirInner>,
@@ -247,7 +253,7 @@ impl DirInUse {
     pub(crate) fn get(&self, path: &Path, rt: &Arc<dyn Rt>, backend: &BackendReport) -> &MetadataDir {
         self.kept.get_or_init(|| match self.inner.upgrade() {
             Some(inner) => MetadataDir { inner, held: Arc::clone(&self.held) },
-            None => MetadataDir::new(path, Arc::clone(rt), backend.clone(), Held::new(), None),
+            None => MetadataDir::new(path, Arc::clone(rt), backend.clone(), Held::default(), None),
         })
     }
 }

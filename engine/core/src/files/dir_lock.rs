@@ -67,8 +67,8 @@ pub(super) struct Held {
     pub(super) use_: Arc<Use>,
 }
 
-impl Held {
-    pub(super) fn new() -> Held {
+impl Default for Held {
+    fn default() -> Held {
         let (handles_gone, freed) = (AtomicBool::new(false), AtomicBool::new(false));
         Held { use_: Arc::new(Use { handles_gone, freed, waiting: Mutex::new(Vec::new()) }) }
     }
@@ -99,7 +99,7 @@ fn in_use() -> &'static Mutex<InUse> {
 
 /// Takes over a lock that the program has.
 pub(super) fn adopt(lock: DirLock, id: DirId) -> (Held, UnblockDrop<Lock>) {
-    let held = Held::new();
+    let held = Held::default();
     let lock = Lock::register(&mut in_use().lock(), id, Box::new(lock), Arc::clone(&held.use_));
     (held, lock)
 }
@@ -110,7 +110,7 @@ pub(super) async fn lock(
     rt: Option<&Arc<dyn Rt>>,
 ) -> Result<(Held, UnblockDrop<Lock>), LockError> {
     // If this future is dropped, another thread may still take the lock. The drop of `held` makes the next open wait for its release.
-    let held = Held::new();
+    let held = Held::default();
     loop {
         let (path, rt, use_) = (path.to_path_buf(), rt.cloned(), Arc::clone(&held.use_));
         match unblock(move || try_lock(&path, rt.as_deref(), use_)).await? {

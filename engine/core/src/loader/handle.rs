@@ -23,8 +23,10 @@ use std::sync::Arc;
 /// Follows the committed log, publishes its images, and writes snapshots when they are [due](MetadataLog::snapshot_due). The log
 /// then removes old records by its retention. Nobody has to ask for images to keep this running.
 ///
-/// It stops when the log is closed, or soon after the last clone is dropped. Until then, it keeps the log open and the directories of
-/// the node locked. All futures are cancel safe; a thread can wait for them with [`block_on`](crate::io::rt::block_on).
+/// It stops when the log is closed, or soon after the last clone is dropped. Each clone keeps the log open. The directories of the
+/// node stay locked until the loader has stopped, and the next start in this process waits for that.
+///
+/// All futures are cancel safe; a thread can wait for them with [`block_on`](crate::io::rt::block_on).
 #[derive(Clone)]
 #[must_use = "a loader that is dropped stops"]
 pub struct Loader {
@@ -181,7 +183,7 @@ impl Loader {
         let published = Arc::new(Observed::new(Published::default()));
         let demand = Arc::new(Demand::new());
         let lane = Arc::new(LoaderLane {
-            log: log.clone(),
+            log: log.for_lane(),
             identity,
             demand: Arc::clone(&demand),
             published: Arc::clone(&published),

@@ -97,7 +97,7 @@ pub(super) fn begin(
     }
     let writing = Arc::new(Writing { published: Arc::clone(published), rt: Arc::clone(log.rt()) });
     let (answer, written) = oneshot();
-    let (in_lane, lane_log, image) = (Arc::clone(&writing), log.clone(), image.clone());
+    let (in_lane, lane_log, image) = (Arc::clone(&writing), log.for_lane(), image.clone());
     let lane = async move |_, _| answer.send(in_lane.publish(write(&lane_log, &image).await));
     let Err(cause) = log.shared().spawn_lane("kraftlog-image", lane) else { return Some(written) };
     let (answer, failed) = oneshot();

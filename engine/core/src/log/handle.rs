@@ -3,7 +3,7 @@
 use crate::contents::catalog::checkpoint_path;
 use crate::contents::log::{Contents, Ends};
 use crate::contents::observed::Watch;
-use crate::files::dir::{DirInUse, MetadataDir};
+use crate::files::dir::DirInUse;
 use crate::lane::shared::state::Shared;
 use crate::metrics::Metrics;
 use crate::values::error::Fenced;
@@ -182,7 +182,7 @@ use std::sync::Arc;
 /// [`LogConfig::node_id`](crate::LogConfig::node_id)**: a voter of a static quorum looks like a node that is alone until its first election. Also set `role` for a broker,
 /// and `static_voters` for a static quorum.
 ///
-/// If your program also locks the file `.lock` itself, give [`DirLock::assume_held`](kraftlog_io::DirLock::assume_held) to [`MetadataDir::with_lock`], and keep your lock
+/// If your program also locks the file `.lock` itself, give [`DirLock::assume_held`](kraftlog_io::DirLock::assume_held) to [`MetadataDir::with_lock`](crate::MetadataDir::with_lock), and keep your lock
 /// until `close` has returned. It must be an `fcntl` lock, as Java takes it: **`flock` and Rust's `File::lock` keep out neither Kafka nor kraftlog**. To have the lock
 /// before you open the log, take it with [`DirLock::acquire_new`](kraftlog_io::DirLock::acquire_new).
 ///
@@ -204,15 +204,20 @@ pub struct MetadataLog {
 
 struct Handle {
     shared: Arc<Shared>,
+    /// `None` in the handle of a lane.
+    _open: Option<KeepsOpen>,
     dir: DirInUse,
 }
 
-impl Drop for Handle {
+/// Its drop closes the log.
+pub(super) struct KeepsOpen(pub(super) Arc<Shared>);
+
+impl Drop for KeepsOpen {
     fn drop(&mut self) {
-        if let Some(lease) = self.shared.lease.upgrade() {
+        if let Some(lease) = self.0.lease.upgrade() {
             lease.drains();
         }
-        self.shared.close_log();
+        self.0.close_log();
     }
 }
 
@@ -223,8 +228,18 @@ impl fmt::Debug for MetadataLog {
 }
 
 impl MetadataLog {
-    pub(crate) fn new(shared: Arc<Shared>, dir: &MetadataDir) -> MetadataLog {
-        MetadataLog { handle: Arc::new(Handle { shared, dir: dir.hold() }) }
+    pub(super) fn new(open: KeepsOpen, dir: DirInUse) -> MetadataLog {
+        MetadataLog::with(Arc::clone(&open.0), Some(open), dir)
+    }
+
+    /// A handle that does not keep the log open. So the next open waits for its lane, and is not refused.
+    #[cfg(feature = "loader")]
+    pub(crate) fn for_lane(&self) -> MetadataLog {
+        MetadataLog::with(Arc::clone(self.shared()), None, DirInUse::default())
+    }
+
+    fn with(shared: Arc<Shared>, open: Option<KeepsOpen>, dir: DirInUse) -> MetadataLog {
+        MetadataLog { handle: Arc::new(Handle { shared, _open: open, dir }) }
     }
 
     pub(crate) fn shared(&self) -> &Arc<Shared> {

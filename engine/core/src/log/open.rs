@@ -5,7 +5,7 @@ use crate::lane::cleaning_lane::start_cleaning_if_needed;
 use crate::lane::log_lane::run::EndOfLog;
 use crate::lane::log_lane::start::start;
 use crate::lane::shared::lifetime::guarded;
-use crate::log::handle::MetadataLog;
+use crate::log::handle::{KeepsOpen, MetadataLog};
 use crate::sync::blocking::block_on;
 use crate::sync::oneshot::{Sender, oneshot};
 use crate::values::config::LogConfig;
@@ -29,7 +29,7 @@ impl MetadataLog {
     /// [`OpenError`]. A refusal changes nothing, except that a missing partition directory is created.
     ///
     /// # Cancel safety
-    /// Dropping the future closes the log again as soon as it is open.
+    /// Dropping the future closes the log again as soon as it is open. The next open in this process waits for that.
     pub async fn open(dir: MetadataDir, config: LogConfig) -> Result<(MetadataLog, OpenReport), OpenError> {
         config.check()?;
         let lease = loop {
@@ -45,6 +45,7 @@ impl MetadataLog {
         let mut opening = Opening(Arc::downgrade(&lease));
         let (answer, opened) = oneshot();
         let lane_dir = dir.path().to_path_buf();
+        let (in_use, dir) = (dir.hold(), dir.for_lane());
         rt.spawn_busy_lane(
             LANE,
             &lane_dir,
@@ -52,7 +53,7 @@ impl MetadataLog {
         )?;
         let opened = opened.into_answer().await.unwrap_or(Err(OpenError::LaneGone));
         opening.0 = Weak::new();
-        opened
+        opened.map(|(open, report)| (MetadataLog::new(open, in_use), report))
     }
 
     /// As [`open`](MetadataLog::open), blocking this thread.
@@ -89,25 +90,24 @@ fn recover_and_serve(
     dir: MetadataDir,
     lease: Arc<LogLease>,
     config: LogConfig,
-    answer: Sender<Result<(MetadataLog, OpenReport), OpenError>>,
+    answer: Sender<Result<(KeepsOpen, OpenReport), OpenError>>,
 ) -> LocalFuture<'static, ()> {
     Box::pin(async move {
-        let opened = start(&disk, &dir, &lease, config)
-            .await
-            .map(|(report, lane)| (MetadataLog::new(Arc::clone(&lane.shared), &dir), report, lane));
+        let opened = start(&disk, &dir, &lease, config).await;
         // From now on the lanes hold the lock, through the lease.
         drop(dir);
         match opened {
-            Ok((log, report, lane)) => {
+            Ok((report, lane)) => {
                 let shared = Arc::clone(&lane.shared);
+                let open = KeepsOpen(Arc::clone(&shared));
                 let weak = Arc::downgrade(&shared);
                 // Dropped in this order: `close` waits until no lane runs, and then the directory is free.
                 let held = (EndOfLog(Arc::clone(&shared)), disk, lease, shared.running.enter());
 
                 let serving = async move {
                     start_cleaning_if_needed(&shared);
-                    // If the caller does not wait any more, the handle is dropped here, and the lane ends.
-                    answer.send(Ok((log, report)));
+                    // If the caller does not wait any more, `open` is dropped here, and the lane ends.
+                    answer.send(Ok((open, report)));
                     shared.rt.run_as_task(Box::pin(lane.run())).await;
                 };
                 guarded(weak, LANE, Box::pin(serving), held).await;

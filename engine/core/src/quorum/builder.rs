@@ -23,6 +23,8 @@ impl Member {
     /// [formatted](crate::format::format) before its first start. For options, use the
     /// [`builder`](Member::builder).
     ///
+    /// It waits for an earlier member of this process that was dropped, or whose start or close was dropped.
+    ///
     /// # Errors
     /// Those of [`Node::start`] and [`open`](Member::open).
     pub async fn start(config: NodeConfig) -> Result<Member, EngineError> {

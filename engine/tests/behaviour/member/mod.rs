@@ -13,6 +13,7 @@ mod lost_log;
 mod new_voters;
 mod nodes;
 mod refused_records;
+mod restarts;
 mod running;
 mod slow_disks;
 mod subscriptions;
