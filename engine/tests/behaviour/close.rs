@@ -77,3 +77,16 @@ fn a_log_that_is_dropped_while_a_received_snapshot_is_verified_frees_its_directo
         });
     });
 }
+
+/// An open was refused as locked, because another task still had a handle of the log.
+#[test]
+fn an_open_waits_for_a_close_that_was_dropped() {
+    let machine = machine(Latency::Between(10, 100));
+    machine.block_on(async {
+        let log = open(&machine).await;
+        begin_and_drop(log.clone().close()).await;
+
+        open(&machine).await.close().await.unwrap();
+        assert!(matches!(log.close().await, Err(kraftlog::CloseError::Closed)));
+    });
+}

@@ -2,7 +2,7 @@
 //!
 //! The lock is held by each clone of [`MetadataDir`] and by the lanes of an open log. Handles of a log do not hold it:
 //! a closed log frees the directory, even if clones of its handle are left. Another open of the same directory in this
-//! process waits while only lanes are left, and is refused (`Locked`) while there are handles of an open log.
+//! process waits while only lanes are left, and is refused (`Locked`) while there are handles of a log whose close has not begun.
 //!
 //! `dir_lock.rs` takes the lock, and this file chooses the back end. It reads and writes nothing in the directory.
 
@@ -231,7 +231,12 @@ impl MetadataDir {
 
     /// What the handles of a log keep, so that another open is refused and does not wait.
     pub(crate) fn hold(&self) -> DirInUse {
-        DirInUse { held: Arc::clone(&self.held), inner: Arc::downgrade(&self.inner), kept: OnceLock::new() }
+        DirInUse {
+            until_close: Mutex::new(Some(Arc::clone(&self.held))),
+            held: Arc::downgrade(&self.held),
+            inner: Arc::downgrade(&self.inner),
+            kept: OnceLock::new(),
+        }
     }
 
     /// Keeps the lock, but is no handle: another open waits for its drop.
@@ -243,7 +248,8 @@ impl MetadataDir {
 /// The directory as the handles of a log have it: without its lock.
 #[derive(Default)]
 pub(crate) struct DirInUse {
-    held: Arc<Held>,
+    until_close: Mutex<Option<Arc<Held>>>,
+    held: Weak<Held>,
     inner: Weak<DirInner>,
     kept: OnceLock<MetadataDir>,
 }
@@ -251,10 +257,15 @@ pub(crate) struct DirInUse {
 impl DirInUse {
     /// The directory, whose lock is kept from now on. If it is free already, one that has only these values.
     pub(crate) fn get(&self, path: &Path, rt: &Arc<dyn Rt>, backend: &BackendReport) -> &MetadataDir {
-        self.kept.get_or_init(|| match self.inner.upgrade() {
-            Some(inner) => MetadataDir { inner, held: Arc::clone(&self.held) },
+        self.kept.get_or_init(|| match self.held.upgrade().zip(self.inner.upgrade()) {
+            Some((held, inner)) => MetadataDir { inner, held },
             None => MetadataDir::new(path, Arc::clone(rt), backend.clone(), Held::default(), None),
         })
+    }
+
+    /// The close has begun. From now on, the handles of the log do not make another open fail.
+    pub(crate) fn release(&self) {
+        *self.until_close.lock() = None;
     }
 }
 
@@ -266,7 +277,7 @@ impl DirInner {
             LogPlace::Free => {
                 let number = self.next_log.fetch_add(1, Ordering::SeqCst);
                 *place = LogPlace::Open(number);
-                Some(LogLease { dir: Arc::clone(self), number })
+                Some(LogLease { other_locks: Mutex::new(None), dir: Arc::clone(self), number })
             }
             LogPlace::Open(_) | LogPlace::Draining => None,
         }
@@ -314,6 +325,9 @@ impl DirInner {
 
 /// The right to be the one open log of a directory. Held by the log's lanes and dropped when all have ended.
 pub(crate) struct LogLease {
+    /// What a node that closes has left to the lanes.
+    #[cfg_attr(not(feature = "loader"), expect(dead_code, reason = "only a member leaves its locks here"))]
+    pub(crate) other_locks: Mutex<Option<Arc<dyn Send + Sync>>>,
     dir: Arc<DirInner>,
     number: u64,
 }

@@ -1,10 +1,11 @@
 //! The calls that flush and close the log. The steps are in `lane/log_lane/close.rs`.
 
 use crate::lane::shared::ops::LogOp;
-use crate::log::handle::MetadataLog;
+use crate::log::handle::{Closing, MetadataLog};
 use crate::sync::blocking::block_on;
 use crate::sync::oneshot::oneshot;
 use crate::values::outcome::close::{CloseError, CloseReport, WaitError};
+use std::sync::Arc;
 
 impl MetadataLog {
     /// Waits until everything queued before is done: durable, or failed with its own error.
@@ -42,21 +43,37 @@ impl MetadataLog {
     /// an error: the report says that the log is not clean.
     ///
     /// # Cancel safety
-    /// Dropping the future loses only the report.
+    /// Dropping the future loses only the report. The next open in this process waits for the end of the close.
     pub async fn close(self) -> Result<CloseReport, CloseError> {
-        let (answer, closed) = oneshot();
-        // This comes first, so that the lanes have the last reference and free the directory.
-        if let Some(lease) = self.shared().lease.upgrade() {
-            lease.drains();
-        }
-        let closed = match self.shared().log_queue.push_last(LogOp::Close { answer }) {
-            Ok(()) => self.shared().answer(closed).await,
-            Err(refused) => Err(refused),
-        };
+        let mut is_first = false;
+        let closing = self.closing().get_or_init(|| {
+            is_first = true;
+            self.begin_close()
+        });
 
-        // The lanes hold the lock of the directory.
-        self.shared().running.ended().await;
-        closed?
+        let closed = self.end_of_close(closing).await;
+        if is_first || closing.is_err() { closed } else { Err(CloseError::Closed) }
+    }
+
+    /// As [`close`](MetadataLog::close), but each call has the result of the first one. The lanes release `locks` at their end, also
+    /// if the future is dropped.
+    #[cfg(feature = "loader")]
+    pub(crate) async fn close_and_release(
+        &self,
+        mut locks: Option<Arc<impl Send + Sync + 'static>>,
+    ) -> Result<CloseReport, CloseError> {
+        if locks.is_some()
+            && let Some(lease) = self.shared().lease.upgrade()
+        {
+            *lease.other_locks.lock() = locks.take().map(|locks| locks as _);
+        }
+        let closed = self.end_of_close(self.closing().get_or_init(|| self.begin_close())).await;
+
+        // The lanes have ended before this call, for example after a panic.
+        if let Some(locks) = locks {
+            kraftlog_io::task::unblock(move || drop(locks)).await;
+        }
+        closed
     }
 
     /// As [`close`](MetadataLog::close), blocking this thread.
@@ -67,7 +84,29 @@ impl MetadataLog {
     /// # Panics
     /// Inside an async context, if the runtime can detect it.
     pub fn close_blocking(self) -> Result<CloseReport, CloseError> {
-        let rt = std::sync::Arc::clone(&self.shared().rt);
+        let rt = Arc::clone(&self.shared().rt);
         block_on(&*rt, self.close())
+    }
+
+    fn begin_close(&self) -> Closing {
+        // This comes first, so that the lanes have the last reference and free the directory.
+        if let Some(lease) = self.shared().lease.upgrade() {
+            lease.drains();
+        }
+        self.dir_in_use().release();
+
+        let (answer, closed) = oneshot();
+        self.shared().log_queue.push_last(LogOp::Close { answer }).map(|()| closed)
+    }
+
+    async fn end_of_close(&self, closing: &Closing) -> Result<CloseReport, CloseError> {
+        let closed = match closing {
+            Ok(answer) => self.shared().ending.explain(answer.get().await).await,
+            Err(refused) => Err(refused.clone()),
+        };
+
+        // The lanes hold the lock of the directory.
+        self.shared().running.ended().await;
+        closed?
     }
 }

@@ -6,9 +6,11 @@ use crate::contents::observed::Watch;
 use crate::files::dir::DirInUse;
 use crate::lane::shared::state::Shared;
 use crate::metrics::Metrics;
-use crate::values::error::Fenced;
+use crate::sync::OnceLock;
+use crate::sync::oneshot::Receiver;
+use crate::values::error::{Fenced, QueueClosed};
 use crate::values::ids::{Epoch, Offset, SnapshotId, VoterSet};
-use crate::values::outcome::close::WaitError;
+use crate::values::outcome::close::{CloseError, CloseReport, WaitError};
 use crate::values::outcome::control::ControlError;
 use crate::values::position::{EpochEnd, Validity};
 use kraftlog_io::Rt;
@@ -207,7 +209,11 @@ struct Handle {
     /// `None` in the handle of a lane.
     _open: Option<KeepsOpen>,
     dir: DirInUse,
+    closing: OnceLock<Closing>,
 }
+
+/// The answer to the first close, or why the lane has not accepted it.
+pub(super) type Closing = Result<Receiver<Result<CloseReport, CloseError>>, QueueClosed>;
 
 /// Its drop closes the log.
 pub(super) struct KeepsOpen(pub(super) Arc<Shared>);
@@ -239,7 +245,7 @@ impl MetadataLog {
     }
 
     fn with(shared: Arc<Shared>, open: Option<KeepsOpen>, dir: DirInUse) -> MetadataLog {
-        MetadataLog { handle: Arc::new(Handle { shared, _open: open, dir }) }
+        MetadataLog { handle: Arc::new(Handle { shared, _open: open, dir, closing: OnceLock::new() }) }
     }
 
     pub(crate) fn shared(&self) -> &Arc<Shared> {
@@ -248,6 +254,10 @@ impl MetadataLog {
 
     pub(crate) fn dir_in_use(&self) -> &DirInUse {
         &self.handle.dir
+    }
+
+    pub(super) fn closing(&self) -> &OnceLock<Closing> {
+        &self.handle.closing
     }
 
     /// The metadata directory.
