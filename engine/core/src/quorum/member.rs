@@ -21,7 +21,6 @@ use crate::values::outcome::open_report::OpenReport;
 use crate::values::outcome::vote::QuorumWriteError;
 use crate::values::target::target;
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_io::task::unblock;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::{Arc, Weak};
@@ -118,16 +117,15 @@ impl Member {
     /// Makes the queued appends durable, and ends all calls of this node with [`ErrorKind::Fenced`](crate::ErrorKind::Fenced). After
     /// [`start`](Member::start), it also releases the directories. A process that ends without it loses nothing that was acknowledged.
     ///
+    /// The close continues if its future is dropped. Each further call waits for its end, and has the same result.
+    ///
     /// # Errors
     /// Those of [`MetadataLog::close`]. The node is closed anyway.
     pub async fn close(&self) -> Result<(), EngineError> {
-        let closed = self.log().clone().close().await;
-        self.log().resign();
+        let locks = self.inner.node.lock().take().map(|node| node.identity_files());
+        let closed = self.log().close_and_release(locks).await;
 
-        let node = self.inner.node.lock().take();
-        if let Some(node) = node {
-            unblock(move || drop(node)).await;
-        }
+        self.log().resign();
         Ok(closed.map(drop)?)
     }
 

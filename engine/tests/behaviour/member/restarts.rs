@@ -1,11 +1,13 @@
 //! A start directly after the end of a member in the same process.
 
 use super::nodes::*;
-use crate::support::Place;
 use crate::support::sim_node::begin_and_drop;
+use crate::support::{Place, run_on_sim};
+use kraftlog::CloseError;
 use kraftlog::prelude::*;
 use std::future::poll_fn;
 use std::pin::pin;
+use std::sync::atomic::Ordering;
 use std::task::Poll;
 
 /// Drops `work` when it has to wait for the nth time.
@@ -80,4 +82,45 @@ on_every_backend! {
         drop(loader);
         place.run(start(place, config).close()).unwrap();
     }
+
+    fn a_start_waits_for_a_close_that_was_dropped_while_the_member_still_exists(place: &Place) {
+        let config = with_two_directories(place);
+        place.run(async {
+            let node = builder(place, config.clone()).start().await.unwrap();
+            let _leadership = lead(&node, &[]).await;
+            begin_and_drop(node.close()).await;
+
+            builder(place, config).start().await.unwrap().close().await.unwrap();
+        });
+    }
+
+    fn a_second_close_waits_for_the_end_and_succeeds(place: &Place) {
+        let config = with_two_directories(place);
+        for polls in [1, u32::MAX] {
+            let node = start(place, config.clone());
+            place.run(async {
+                at_most(polls, node.close()).await.transpose().unwrap();
+                node.close().await.unwrap();
+            });
+            assert!(config.all_dirs().iter().all(|dir| place.rt.lock_dir(dir).is_ok()));
+        }
+    }
+}
+
+#[test]
+fn each_close_reports_the_failure_of_the_first() {
+    run_on_sim(|place| {
+        let (place, faults) = place.faulty();
+        let (node, leadership) = only_leader(&place, |_| {});
+        faults.sync_fails.store(true, Ordering::SeqCst);
+
+        place.run(async {
+            leadership.append([topic("lost")]).unwrap().committed().await.unwrap_err();
+            begin_and_drop(node.close()).await;
+            for _ in 0..2 {
+                let error = node.close().await.unwrap_err();
+                assert!(matches!(error.downcast_ref(), Some(CloseError::Fenced(_))), "{error:?}");
+            }
+        });
+    });
 }
