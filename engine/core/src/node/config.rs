@@ -5,9 +5,10 @@
 //! starts. It does not check the other keys, which [`NodeConfig::other_keys`] lists: the server does that.
 
 use super::config_error::{ConfigError, VoterIds};
+use super::fetch_limits;
 use super::listeners::{Listener, Listeners};
 use super::log_properties::{NOT_AN_INT, number};
-use super::timers::Timers;
+use super::timers::{self, Timers};
 use crate::settings::{Mistake, Remark, Settings};
 use crate::values::config::{LogConfig, Role};
 use crate::values::ids::{Endpoint, NodeId, Voter, VoterSet};
@@ -81,9 +82,14 @@ const KEYS: [&str; 15] = [
     "metadata.max.idle.interval.ms",
 ];
 
+/// The keys that must be valid in each configuration.
+fn storage_keys() -> impl Iterator<Item = &'static str> {
+    KEYS.iter().chain(LogConfig::KEYS).copied()
+}
+
 /// All keys that this crate reads.
 fn keys() -> impl Iterator<Item = &'static str> {
-    KEYS.iter().chain(LogConfig::KEYS).copied()
+    storage_keys().chain(timers::KEYS).chain(fetch_limits::KEYS)
 }
 
 impl NodeConfig {
@@ -100,7 +106,7 @@ impl NodeConfig {
     /// # Errors
     /// A provider fails, or the first of Kafka's rules that the configuration violates. [`ConfigError::details`] has the lines.
     pub fn from_settings(settings: &Settings) -> Result<NodeConfig, ConfigError> {
-        let properties = settings.resolve(keys())?;
+        let properties = settings.resolve(storage_keys())?;
         NodeConfig::from_resolved(&properties, settings).map_err(|error| error.without_secrets(settings))
     }
 
@@ -274,7 +280,12 @@ impl NodeConfig {
         Timers::from_settings(&self.settings)
     }
 
-    /// Returns the keys that are no storage settings: other settings of the server, or misspelled ones.
+    #[cfg(feature = "loader")]
+    pub(crate) fn fetch_limits(&self) -> fetch_limits::FetchLimits {
+        fetch_limits::FetchLimits::from_settings(&self.settings)
+    }
+
+    /// Returns the keys that this crate does not read: other settings of the server, or misspelled ones.
     pub fn other_keys(&self) -> &[String] {
         &self.other_keys
     }
@@ -284,7 +295,7 @@ impl NodeConfig {
         &self.settings
     }
 
-    /// Returns the probable mistakes that Kafka accepts in the storage settings, such as a placeholder that stays in the name
+    /// Returns the probable mistakes that Kafka accepts in the keys of this crate, such as a placeholder that stays in the name
     /// of a directory.
     pub fn remarks(&self) -> Vec<Remark> {
         let remarks = keys().chain(["config.providers"]).flat_map(|key| self.settings.remarks(key));

@@ -2,10 +2,11 @@
 
 use super::config::NodeConfig;
 use super::config_error::ConfigError;
-use super::listeners;
 use super::timers::Timers;
+use super::{fetch_limits, listeners};
 use crate::values::ids::{Endpoint, NodeId};
 use kraftlog_codecs::properties::Properties;
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 const LISTENER: &str = "CONTROLLER";
@@ -21,6 +22,8 @@ pub struct NodeConfigBuilder {
     voters: Vec<(NodeId, Endpoint)>,
     bootstrap_servers: Vec<Endpoint>,
     timers: Option<Timers>,
+    /// By their keys.
+    fetch_limits: BTreeMap<&'static str, usize>,
 }
 
 impl NodeConfig {
@@ -49,6 +52,7 @@ impl NodeConfig {
             voters: Vec::new(),
             bootstrap_servers: Vec::new(),
             timers: None,
+            fetch_limits: BTreeMap::new(),
         }
     }
 }
@@ -85,6 +89,18 @@ impl NodeConfigBuilder {
         self
     }
 
+    /// Limits the records that one fetch asks for (`controller.quorum.fetch.max.bytes`). A larger batch still arrives.
+    pub fn fetch_bytes_max(mut self, bytes: usize) -> NodeConfigBuilder {
+        self.fetch_limits.insert(fetch_limits::RECORDS, bytes);
+        self
+    }
+
+    /// Limits the part of a snapshot that one fetch asks for (`controller.quorum.fetch.snapshot.max.bytes`).
+    pub fn fetch_snapshot_bytes_max(mut self, bytes: usize) -> NodeConfigBuilder {
+        self.fetch_limits.insert(fetch_limits::SNAPSHOT, bytes);
+        self
+    }
+
     /// Checks the settings.
     ///
     /// # Errors
@@ -110,11 +126,13 @@ impl NodeConfigBuilder {
         if let Some(mut timers) = self.timers {
             entries.extend(timers.by_key().map(|(key, time)| (key, time.as_millis().to_string())));
         }
+        entries.extend(self.fetch_limits.iter().map(|(key, bytes)| (*key, bytes.to_string())));
 
         // A path can have commas and bytes that a properties file cannot.
         let properties: Properties = entries.iter().map(|(key, value)| (*key, value.as_str())).collect();
         let config = NodeConfig::from_properties(&properties)?.with_only_dir(self.dir);
         config.timers()?;
+        fetch_limits::ignored(config.settings()).next().map_or(Ok(()), Err)?;
         Ok(config)
     }
 

@@ -4,8 +4,8 @@ use super::config_error::ConfigError;
 use super::log_properties::{NOT_AN_INT, number};
 use crate::settings::Settings;
 
-const RECORDS: &str = "controller.quorum.fetch.max.bytes";
-const SNAPSHOT: &str = "controller.quorum.fetch.snapshot.max.bytes";
+pub(super) const RECORDS: &str = "controller.quorum.fetch.max.bytes";
+pub(super) const SNAPSHOT: &str = "controller.quorum.fetch.snapshot.max.bytes";
 pub(super) const KEYS: [&str; 2] = [RECORDS, SNAPSHOT];
 
 /// The most bytes that one request asks for. `None` if the key is not set.
@@ -19,9 +19,9 @@ pub(crate) struct FetchLimits {
 }
 
 #[cfg(feature = "loader")]
-impl super::NodeConfig {
-    pub(crate) fn fetch_limits(&self) -> FetchLimits {
-        let limit = |key| read(self.settings(), key).unwrap_or_default();
+impl FetchLimits {
+    pub(super) fn from_settings(settings: &Settings) -> FetchLimits {
+        let limit = |key| read(settings, key).unwrap_or_default();
         FetchLimits { records: limit(RECORDS), snapshot: limit(SNAPSHOT) }
     }
 }

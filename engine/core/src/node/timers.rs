@@ -10,6 +10,8 @@ const ELECTION_TIMEOUT: &str = "controller.quorum.election.timeout.ms";
 const ELECTION_BACKOFF_MAX: &str = "controller.quorum.election.backoff.max.ms";
 const REQUEST_TIMEOUT: &str = "controller.quorum.request.timeout.ms";
 const RETRY_BACKOFF: &str = "controller.quorum.retry.backoff.ms";
+pub(super) const KEYS: [&str; 5] =
+    [FETCH_TIMEOUT, ELECTION_TIMEOUT, ELECTION_BACKOFF_MAX, REQUEST_TIMEOUT, RETRY_BACKOFF];
 
 /// The timers of `Member::run`, with Kafka's defaults. Give each node the same ones.
 ///

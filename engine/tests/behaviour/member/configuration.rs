@@ -40,6 +40,8 @@ fn wrong_values_are_refused_with_their_setting() {
         (node().voter(NodeId(1), "one:1,2@two", 1), "The host must be"),
         (node().voter(NodeId(1), "", 1), "The host must be"),
         (node().voter(NodeId(1), "one", 1).broker(), "must not be included"),
+        (node().voter(NodeId(1), "one", 1).fetch_bytes_max(0), "controller.quorum.fetch.max.bytes"),
+        (node().voter(NodeId(1), "one", 1).fetch_snapshot_bytes_max(1 << 31), "fetch.snapshot.max.bytes"),
         (node().bootstrap_server("one", 1), "listeners"),
         (node().listener("one", 1), "controller.quorum.bootstrap.servers"),
         (NodeConfig::builder(NodeId(1), "").voter(NodeId(1), "one", 1), "log.dirs"),
@@ -62,4 +64,15 @@ fn initial_controllers_keep_their_values_or_are_refused() {
         };
         assert_eq!(parse_initial_controllers(&list).ok(), is_valid.then_some(given));
     }
+}
+
+#[test]
+fn timers_and_fetch_limits_are_in_the_settings_and_are_no_other_keys() {
+    let builder = NodeConfig::builder(NodeId(1), "/node").voter(NodeId(1), "one", 1).timers(|_| {});
+    let config = builder.fetch_bytes_max(1000).fetch_snapshot_bytes_max(2000).build().unwrap();
+
+    let written = config.settings().written();
+    assert_eq!(written.get("controller.quorum.fetch.max.bytes"), Some("1000"));
+    assert_eq!(written.get("controller.quorum.fetch.snapshot.max.bytes"), Some("2000"));
+    assert_eq!(config.other_keys(), [""; 0]);
 }
