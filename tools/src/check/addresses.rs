@@ -1,22 +1,15 @@
 //! How Kafka reads hosts, ports, and maps such as `IN:SSL,OUT:PLAINTEXT`. No name is looked up.
 
-use kraftlog_codecs::properties::{AddressParts, trim};
+use kraftlog_codecs::properties::trim;
+use kraftlog_core::internal::host_and_port;
 use std::collections::BTreeMap;
 
 /// The host on which a listener accepts all connections. Nobody can connect to it.
 pub(super) const WILDCARD: &str = "0.0.0.0";
 
-pub(super) fn is_host(text: &str) -> bool {
-    text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-%._:".contains(&byte))
-}
-
 /// The host of `HOST:PORT` or `NAME://HOST:PORT`, without brackets. `None` if Kafka refuses the address.
 pub(super) fn host_of(address: &str) -> Option<&str> {
-    let AddressParts { name, host, port, .. } = AddressParts::split(address)?;
-
-    let has_name = is_host(name) && !name.contains(':');
-    let has_port = !port.starts_with('+') && port.parse::<u16>().is_ok();
-    (has_name && is_host(host) && has_port).then_some(host)
+    host_and_port(address).map(|(host, _)| host)
 }
 
 /// `None` if an entry has no colon. Commas at the end do no harm, and the last value of a key counts.

@@ -3,8 +3,9 @@
 //!
 //! Kafka has these as code, so no table can be made from them. `tests/config-rules` compares them with its verdicts.
 
-use super::addresses::{is_host, map_entries};
+use super::addresses::map_entries;
 use kraftlog_codecs::properties::split_list;
+use kraftlog_core::internal::is_host;
 use std::collections::BTreeSet;
 
 /// A rule for some settings.

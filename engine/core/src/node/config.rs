@@ -5,10 +5,10 @@
 //! starts. It does not check the other keys, which [`NodeConfig::other_keys`] lists: the server does that.
 
 use super::config_error::{ConfigError, VoterIds};
-use super::fetch_limits;
 use super::listeners::{Listener, Listeners};
 use super::log_properties::{NOT_AN_INT, number};
 use super::timers::{self, Timers};
+use super::{bootstrap_servers, fetch_limits};
 use crate::settings::{Mistake, Remark, Settings};
 use crate::values::config::{LogConfig, Role};
 use crate::values::ids::{Endpoint, NodeId, Voter, VoterSet};
@@ -159,8 +159,7 @@ impl NodeConfig {
         let log = LogConfig::from_resolved(properties)?;
         let listeners = Listeners::from_properties(properties, &controller_listener_names)?;
         let voters = voters(get("controller.quorum.voters").map(split_list).unwrap_or_default())?;
-        let bootstrap_servers =
-            get("controller.quorum.bootstrap.servers").map(split_list).unwrap_or_default();
+        let bootstrap_servers = get(bootstrap_servers::KEY).map(bootstrap_servers::parse).unwrap_or_default();
         if voters.is_empty() && bootstrap_servers.is_empty() {
             return Err(ConfigError::NoQuorum);
         }
@@ -250,7 +249,8 @@ impl NodeConfig {
         &self.voters
     }
 
-    /// Returns `controller.quorum.bootstrap.servers`, each as `host:port`.
+    /// Returns `controller.quorum.bootstrap.servers`, each as `host:port`, without the name of a listener. An entry that Kafka
+    /// refuses stays as it is written, and a start warns of it.
     pub fn bootstrap_servers(&self) -> &[String] {
         &self.bootstrap_servers
     }

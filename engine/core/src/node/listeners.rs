@@ -97,10 +97,22 @@ pub fn parse(entry: &str) -> Option<Listener> {
     let AddressParts { name, host, port, .. } =
         AddressParts::split(entry).filter(|_| entry.contains("://"))?;
     let port: i32 = port.parse().ok()?;
-    let is_legal = |b: u8| b.is_ascii_alphanumeric() || matches!(b, b'-' | b'%' | b'.' | b'_' | b':');
-    if !host.bytes().all(is_legal) {
+    if !is_host(host) {
         return None;
     }
     let host = Some(host).filter(|host| !host.is_empty() && *host != "0.0.0.0").map(str::to_owned);
     Some(Listener { name: name.to_uppercase(), host, port })
+}
+
+/// Parses `host:port` or `NAME://host:port`, and removes the brackets of the host. `None` if Kafka refuses the address.
+pub fn host_and_port(address: &str) -> Option<(&str, u16)> {
+    let AddressParts { name, host, port, .. } = AddressParts::split(address)?;
+
+    let is_valid = is_host(name) && !name.contains(':') && is_host(host) && !port.starts_with('+');
+    Some((host, port.parse().ok()?)).filter(|_| is_valid)
+}
+
+/// True if Kafka accepts each character in a host.
+pub fn is_host(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-%._:".contains(&byte))
 }

@@ -32,6 +32,7 @@
 //! The caller's thread decides, and a short lane, `kraftlog-files`, reads and writes. Their locks guard the identity files and
 //! the cluster id; they take no lock of a log.
 
+mod bootstrap_servers;
 pub(crate) mod cluster_id;
 mod config;
 mod config_builder;
@@ -228,6 +229,9 @@ impl Node {
     ) -> Result<Node, StartError> {
         for error in fetch_limits::ignored(config.settings()) {
             tracing::warn!(target: target!(), "{error}; the node ignores this setting");
+        }
+        for error in bootstrap_servers::doubtful(config.bootstrap_servers(), config.settings()) {
+            tracing::warn!(target: target!(), "{error}; the node uses the entry as it is, and may not reach that controller");
         }
 
         let start = Starting { config, cluster_id: options.cluster_id, rt };

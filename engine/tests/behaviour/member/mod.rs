@@ -15,6 +15,7 @@ mod nodes;
 mod refused_records;
 mod restarts;
 mod running;
+mod settings;
 mod slow_disks;
 mod subscriptions;
 mod voter_changes;

@@ -1,0 +1,79 @@
+//! The settings of the quorum, as people write them.
+
+use super::nodes::*;
+use crate::support::Place;
+use kraftlog::io::sim::Latency;
+use kraftlog::prelude::*;
+use std::sync::{Arc, Mutex};
+use tracing::{Dispatch, Event, Level, Metadata, span};
+
+const SERVERS: &str = "controller.quorum.bootstrap.servers";
+
+#[derive(Default, Clone)]
+struct Warnings(Arc<Mutex<String>>);
+
+impl tracing::Subscriber for Warnings {
+    fn enabled(&self, metadata: &Metadata<'_>) -> bool {
+        *metadata.level() == Level::WARN && metadata.target() == "kraftlog::node"
+    }
+    fn event(&self, event: &Event<'_>) {
+        *self.0.lock().unwrap() += &format!("{event:?}\n");
+    }
+    fn new_span(&self, _: &span::Attributes<'_>) -> span::Id {
+        span::Id::from_u64(1)
+    }
+    fn record(&self, _: &span::Id, _: &span::Record<'_>) {}
+    fn record_follows_from(&self, _: &span::Id, _: &span::Id) {}
+    fn enter(&self, _: &span::Id) {}
+    fn exit(&self, _: &span::Id) {}
+}
+
+/// Starts a broker with these settings. Returns its bootstrap servers, and the warnings of its start.
+fn started(settings: &[(&str, &str)]) -> (Vec<String>, String) {
+    let place = Place::simulated(1, Latency::None);
+    let broker = [
+        ("process.roles", "broker"),
+        ("node.id", "9"),
+        ("log.dirs", place.path().to_str().unwrap()),
+        ("controller.listener.names", "CONTROLLER"),
+    ];
+    let config = NodeConfig::from_properties(&broker.iter().chain(settings).copied().collect()).unwrap();
+
+    // With only one subscriber in the process, the thread of another test could disable an event for all.
+    let _second = Dispatch::new(Warnings::default());
+    let warnings = Warnings::default();
+    let node = tracing::subscriber::with_default(warnings.clone(), || start(&place, config));
+
+    place.run(node.close()).unwrap();
+    (node.config().bootstrap_servers().to_vec(), warnings.0.lock().unwrap().clone())
+}
+
+/// A broker never found its leader, because the program got the whole entry as the address.
+#[test]
+fn a_bootstrap_server_loses_its_listener_name() {
+    let (servers, warnings) = started(&[(SERVERS, "CONTROLLER://one:9093, two:1,c_2://[::1]:2,::1:3")]);
+    assert_eq!(servers, ["one:9093", "two:1", "[::1]:2", "[::1]:3"]);
+    assert_eq!(warnings, "");
+}
+
+#[test]
+fn a_bootstrap_server_that_kafka_refuses_stays_and_gets_a_warning() {
+    for entry in ["1@one:9093", "one", "one:65536", "one:+1", "one:1 two:2", "unix:///run/one", ""] {
+        let (servers, warnings) = started(&[(SERVERS, &format!("two:1,{entry}"))]);
+        assert_eq!(servers, ["two:1", entry]);
+
+        let expected =
+            format!("\"{entry}\" for configuration {SERVERS}: Each entry must have the form host:port");
+        assert!(warnings.contains(&expected) && warnings.lines().count() == 1, "{warnings}");
+    }
+}
+
+#[test]
+fn an_invalid_fetch_limit_is_only_a_warning() {
+    for key in ["controller.quorum.fetch.max.bytes", "controller.quorum.fetch.snapshot.max.bytes"] {
+        for (value, is_valid) in [("1 ", true), ("0", false), ("1m", false), ("2147483648", false)] {
+            let (_, warnings) = started(&[(SERVERS, "one:1"), (key, value)]);
+            assert_eq!(warnings.contains(key), !is_valid, "{value}: {warnings}");
+        }
+    }
+}
