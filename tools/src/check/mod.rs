@@ -36,6 +36,7 @@ mod partition_files;
 mod quorum;
 mod relations;
 mod replicas;
+mod run_settings;
 mod settings;
 mod snapshots;
 mod start;

@@ -1,7 +1,7 @@
 //! The order of the checks of one node.
 
 use super::finding::{Effect, Finding, NotChecked, Server};
-use super::{access, bootstrap, identity, judgement, log, quorum, replicas, settings, topics};
+use super::{access, bootstrap, identity, judgement, log, quorum, replicas, run_settings, settings, topics};
 use crate::offline::{Directory, Progress, Target, VerifyOptions};
 use kraftlog_core::node::{NodeConfig, OfflineDir, ProcessRole, StartFindings, StartPlan};
 use kraftlog_io::{Disk, IoError, Rt};
@@ -69,6 +69,7 @@ impl StartCheck {
         check.findings.extend(identity::odd_cluster_id(check.found.ensemble()));
         check.findings.extend(locks);
         check.not_checked.extend(settings::check(config, &mut check.findings));
+        run_settings::check(config, &mut check.findings);
         check.not_checked.extend(kraftlog_io::access::is_root().then_some(NotChecked::Permissions));
         Ok(check)
     }

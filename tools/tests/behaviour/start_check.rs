@@ -83,6 +83,38 @@ fn the_check_of_a_log_refuses_that_of_another_node_as_an_open_does() {
     );
 }
 
+/// The check said "would start" for a node whose `run` ended at once.
+#[test]
+fn the_settings_of_the_quorum_get_the_verdict_of_each_server() {
+    use Effect::{Stops, Warning};
+    let rows: [(&str, &[(Effect, Effect)]); 8] = [
+        ("fetch.timeout.ms=5000", &[]),
+        ("retry.backoff.ms=0", &[]),
+        ("fetch.timeout.ms=5s", &[(Stops, Stops)]),
+        ("election.timeout.ms=0", &[(Effect::None, Stops)]),
+        ("request.timeout.ms=\ncontroller.quorum.retry.backoff.ms=-1", &[(Stops, Stops); 2]),
+        ("fetch.max.bytes=0", &[(Stops, Warning)]),
+        ("bootstrap.servers=C://c:1", &[]),
+        ("bootstrap.servers=1@c:1", &[(Stops, Warning)]),
+    ];
+
+    for (line, expected) in rows {
+        let text = format!(
+            "process.roles=broker\nnode.id=5\ncontroller.listener.names=C\ncontroller.quorum.voters=1@c:1\nlog.dirs=/node\ncontroller.quorum.{line}"
+        );
+        let config = NodeConfig::from_properties(&Properties::parse(text.as_bytes()).unwrap()).unwrap();
+        let runs = config.timers().is_ok();
+        let mut check = check(&machine(Latency::None), config);
+        assert_eq!(check.verdict(Server::Kraftlog) <= Warning, runs, "{line}: {:?}", check.findings);
+
+        check.findings.retain(|finding| matches!(finding.cause, Cause::Setting { .. }));
+        let effects =
+            check.findings.iter().map(|one| (one.effect(Server::Kafka), one.effect(Server::Kraftlog)));
+        assert_eq!(Vec::from_iter(effects), expected, "{line}");
+        assert!(check.findings.iter().all(|one| one.cause.to_string().contains("`Member::run`") != runs));
+    }
+}
+
 fn check(machine: &Machine, config: NodeConfig) -> StartCheck {
     let rt = machine.rt();
     machine.block_on(in_lane(machine, |disk| async move {

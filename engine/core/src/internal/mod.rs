@@ -51,6 +51,7 @@ pub use crate::files::steps::{now_ms, write_meta_properties};
 pub use crate::node::cluster_id::fault as cluster_id_fault;
 pub use crate::node::findings::misplaced_log;
 pub use crate::node::listeners::{host_and_port, is_host, parse as parse_listener};
+pub use crate::node::timers::refused_timers;
 pub use methods::{doubled_values, is_loopback_corrected, loopback_voters, new_directory_id};
 
 // The first records of a cluster.

@@ -52,7 +52,7 @@ pub(crate) mod partitions;
 mod plan;
 mod start;
 mod survey;
-mod timers;
+pub(crate) mod timers;
 pub(crate) mod unknown_partitions;
 
 pub use cluster_id::ClusterId;

@@ -51,9 +51,7 @@ impl Timers {
     pub(super) fn from_settings(settings: &Settings) -> Result<Timers, ConfigError> {
         let mut timers = Timers::default();
         for (key, time) in timers.by_key() {
-            if let Some(text) = settings.get(key)? {
-                *time = parse(key, text).map_err(|error| error.without_secrets(settings))?;
-            }
+            *time = read(settings, key)?.unwrap_or(*time);
         }
         Ok(timers)
     }
@@ -72,6 +70,16 @@ impl Timers {
     pub fn fetch_wait(&self) -> Duration {
         Duration::from_millis(500).min(self.fetch_timeout / 4).min(self.request_timeout / 4)
     }
+}
+
+/// Each timer that `Member::run` refuses, with its key.
+pub fn refused_timers(settings: &Settings) -> impl Iterator<Item = (&'static str, ConfigError)> {
+    KEYS.into_iter().filter_map(|key| Some((key, read(settings, key).err()?)))
+}
+
+fn read(settings: &Settings, key: &'static str) -> Result<Option<Duration>, ConfigError> {
+    let time = settings.get(key)?.map(|text| parse(key, text)).transpose();
+    time.map_err(|error| error.without_secrets(settings))
 }
 
 fn parse(key: &'static str, text: &str) -> Result<Duration, ConfigError> {
