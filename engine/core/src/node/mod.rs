@@ -48,6 +48,8 @@ pub(crate) mod listeners;
 mod log_properties;
 pub(crate) mod loopback;
 pub(crate) mod mismatch;
+#[cfg(feature = "loader")]
+mod own_endpoints;
 pub(crate) mod partitions;
 mod plan;
 mod start;

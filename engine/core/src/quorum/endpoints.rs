@@ -2,26 +2,24 @@
 
 use super::error::QuorumError;
 use super::member::Member;
-use crate::node::Listener;
 use crate::node::loopback::{is_local, is_wildcard};
 use crate::values::ids::{Endpoint, NodeId, Voter};
 use std::collections::BTreeSet;
 
 impl Member {
     /// The addresses of this controller, as the others use them, and as
-    /// [`add_voter`](super::Leadership::add_voter) takes them. A listener without a host is left out.
+    /// [`add_voter`](super::Leadership::add_voter) takes them. A listener without a host is left out. As in Kafka, the
+    /// first one then has this node's address in `controller.quorum.voters`, if there is one.
     pub fn endpoints(&self) -> Vec<Endpoint> {
-        let endpoint = |Listener { name, host, port }| {
-            Some(Endpoint { name, host: host?, port: port.try_into().ok()?, ..Endpoint::default() })
-        };
-        self.config().controller_listeners().iter().cloned().filter_map(endpoint).collect()
+        self.config().endpoint_from_voters().into_iter().chain(self.config().listener_endpoints()).collect()
     }
 
     /// The entry of this voter with its configured addresses, which a new leader stores, as in Kafka. A
     /// listener keeps its stored address if other machines could not use the configured one.
     pub(super) fn configured_entry(&self) -> Option<Voter> {
         let stored = self.own_entry(&self.voters())?.clone();
-        let mut configured = self.endpoints();
+        // Static voters that are left in the configuration must not undo an `update_voter`.
+        let mut configured = self.config().listener_endpoints();
         let is_remote = stored.endpoints.iter().any(|endpoint| !is_local(&endpoint.host));
         configured.retain(|endpoint| is_complete(endpoint) && !is_wildcard(&endpoint.host));
         configured.retain(|endpoint| !(is_remote && is_local(&endpoint.host)));

@@ -77,3 +77,28 @@ fn an_invalid_fetch_limit_is_only_a_warning() {
         }
     }
 }
+
+#[test]
+fn a_first_listener_without_a_host_has_the_address_of_its_static_voter() {
+    for (listeners, voters, expected) in [
+        ("A://:1,B://:2", "2@two:8,1@one:9", "A://one:9"),
+        ("B://b:2,A://0.0.0.0:1", "1@one:9", "A://one:9,B://b:2"),
+        ("A://a:1,B://:2", "1@one:9", "A://a:1"),
+        ("A://:1,B://:2", "1@0.0.0.0:9", ""),
+    ] {
+        let place = Place::simulated(1, Latency::None);
+        let settings = [
+            ("process.roles", "controller"),
+            ("node.id", "1"),
+            ("log.dirs", place.path().to_str().unwrap()),
+            ("controller.listener.names", "A,B"),
+            ("listeners", listeners),
+            ("controller.quorum.voters", voters),
+        ];
+        let config = NodeConfig::from_properties(&settings.into_iter().collect()).unwrap();
+
+        let endpoints = formatted(&place, FormatRequest::new(config, CLUSTER)).endpoints();
+        let named = endpoints.iter().map(|endpoint| format!("{}://{}", endpoint.name, endpoint.address()));
+        assert_eq!(Vec::from_iter(named).join(","), expected);
+    }
+}
