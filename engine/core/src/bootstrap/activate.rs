@@ -107,6 +107,12 @@ pub enum ActivationError {
     /// The metadata.version needs the cluster id in the log, but it cannot be written.
     #[error(transparent)]
     ClusterId(#[from] ClusterIdError),
+    /// The cluster is not new, so the bootstrap records would give it a metadata.version that its nodes may not support.
+    #[error(
+        "the log has the state of a cluster, but no metadata.version, as before Kafka 3.3; run Kafka 3.9, and set one \
+         with `kafka-features.sh upgrade`"
+    )]
+    NoMetadataVersion,
 }
 
 /// Decides what a new leader must append first. `min_insync_replicas` is the configured default. It is
@@ -144,6 +150,10 @@ fn plan(
     min_insync_replicas: i32,
     limits: Limits,
 ) -> Result<Plan, ActivationError> {
+    if replayed.is_of_old_cluster() {
+        return Err(ActivationError::NoMetadataVersion);
+    }
+
     let version = summary.metadata_version;
     if !version.is_supported() {
         return Err(ActivationError::UnsupportedMetadataVersion {
@@ -342,6 +352,11 @@ impl MetadataLog {
                 _ => unreachable!("an abort is one batch, not {}", writes.len()),
             };
             return Ok(Activated { message, end_offset, bootstrapped: false });
+        }
+
+        // A snapshot without a metadata.version has replaced the first records.
+        if self.start_offset() > Offset::ZERO && replayed.end() >= self.end_offset() {
+            return Err(ActivationError::NoMetadataVersion.into());
         }
 
         // The log has little more than the records of interrupted activations.

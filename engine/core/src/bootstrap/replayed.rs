@@ -43,6 +43,8 @@ pub struct ReplayedState {
     cluster_id: Option<Arc<str>>,
     /// Everything below was applied.
     end: Offset,
+    /// A broker has registered as before Kafka 3.3: in version 0, without a metadata.version, and outside of a transaction.
+    has_old_registration: bool,
 }
 
 /// What a step can change.
@@ -180,7 +182,12 @@ impl ReplayedState {
             let record = record.map_err(bad)?;
             at = Offset(record.offset);
             let bad = |cause| HistoryError::BadRecord { at, cause };
-            self.apply_record(at, &MetadataRecord::decode(record.payload()).map_err(bad)?.record)?;
+            let framed = MetadataRecord::decode(record.payload()).map_err(bad)?;
+
+            self.apply_record(at, &framed.record)?;
+            let is_old = framed.version == 0 && matches!(framed.record, MetadataRecord::RegisterBroker(_));
+            self.has_old_registration |= is_old && self.open.is_none();
+            self.has_old_registration &= self.committed.version.is_none();
         }
         Ok(at)
     }
@@ -265,6 +272,11 @@ impl ReplayedState {
     /// Returns the cluster id of any ClusterIdRecord, also of one in an open or a discarded transaction.
     pub(super) fn cluster_id_in_any_record(&self) -> Option<&str> {
         self.cluster_id.as_deref()
+    }
+
+    /// True for a cluster that was in use before Kafka 3.3, and has no metadata.version yet.
+    pub(super) fn is_of_old_cluster(&self) -> bool {
+        self.has_old_registration
     }
 
     /// Returns the offset at which the open transaction began.

@@ -12,6 +12,7 @@ mod lost_disks;
 mod lost_log;
 mod new_voters;
 mod nodes;
+mod old_clusters;
 mod refused_records;
 mod restarts;
 mod running;
