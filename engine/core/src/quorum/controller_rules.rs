@@ -30,8 +30,8 @@ macro_rules! require {
 }
 
 /// Each registered node must support this level, which is above 0. As in Kafka, a registration without the
-/// feature supports only level 0. The leader's own registration may be from an older build, so it is
-/// ignored.
+/// feature supports only level 0. The leader's own registrations, as a controller and as a broker, may be
+/// from an older build, so they are ignored.
 pub(super) fn check_support(
     image: &Image,
     leader: NodeId,
@@ -41,7 +41,7 @@ pub(super) fn check_support(
     let brokers = image.brokers().values().map(|broker| (broker.id, &broker.features));
     let controllers = image.controllers().values().map(|controller| (controller.id, &controller.features));
 
-    for (id, features) in brokers.chain(controllers.filter(|(id, _)| *id != leader.0)) {
+    for (id, features) in brokers.chain(controllers).filter(|(id, _)| *id != leader.0) {
         if features.get(feature).is_none_or(|levels| !levels.contains(&level)) {
             return Err(QuorumError::LevelNotSupported { node: NodeId(id), feature, level });
         }

@@ -29,8 +29,8 @@ impl Leadership {
     /// voters by bootstrap servers in the configuration of each node.
     ///
     /// # Errors
-    /// `Retry` if a voter is silent, is new, has not caught up, or has no cluster id. A registered broker or
-    /// another controller does not support the version. These refusals change nothing.
+    /// `Retry` if a voter is silent, is new, has not caught up, or has no cluster id. The registration of
+    /// another node does not support the version. These refusals change nothing.
     ///
     /// # Cancel safety
     /// Dropping the future changes nothing.

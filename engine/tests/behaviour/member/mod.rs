@@ -13,6 +13,7 @@ mod lost_log;
 mod new_voters;
 mod nodes;
 mod old_clusters;
+mod own_registration;
 mod refused_records;
 mod restarts;
 mod running;
