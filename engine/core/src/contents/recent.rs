@@ -76,6 +76,16 @@ impl RecentBatches {
         Some((self.batches.front()?.base, self.batches.back()?.next))
     }
 
+    /// True if the batches of these offsets are cached, and have at most so many bytes.
+    #[cfg(feature = "loader")]
+    pub(crate) fn has_within(&self, offsets: Range<Offset>, bytes_max: usize) -> bool {
+        let first = self.batches.partition_point(|batch| batch.next <= offsets.start);
+        let mut batches = self.batches.range(first..).take_while(|batch| batch.base < offsets.end);
+
+        let is_cached = self.range().is_some_and(|(base, _)| base <= offsets.start);
+        is_cached && batches.try_fold(bytes_max, |left, batch| left.checked_sub(batch.bytes.len())).is_some()
+    }
+
     /// Complete batches from the one that contains `from`, at most `bytes_max` bytes but at least one batch, none
     /// that ends above `limit`. `None` if the cache does not reach back to `from`.
     ///

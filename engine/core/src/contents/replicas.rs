@@ -1,13 +1,20 @@
 //! What a leader knows of the other logs, and the offset that a majority of the voters has. No I/O.
 #![cfg_attr(not(feature = "loader"), allow(dead_code, reason = "only a `Leadership` counts fetches"))]
 
+use crate::sync::budget::{Budget, Share};
 use crate::values::election::{ReplicaKey, majority_of, one_of_each_majority};
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use kraftlog_codecs::uuid::Uuid;
 use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
 
 /// Anybody can send a fetch. With this many entries, a new observer still gets its answer, but no entry.
 const REPLICAS_MAX: usize = 4096;
+/// The answers to all observers that may be on their way at once.
+const OBSERVER_BYTES_MAX: usize = 32 << 20;
+/// What a slow link carries from one check to the next. With Kafka's timers, that is 1.4 Mbit/s.
+const BYTES_PER_CHECK: usize = 512 << 10;
 
 /// The replicas that have fetched in one epoch.
 #[derive(Debug)]
@@ -20,6 +27,8 @@ pub(crate) struct Replicas {
     fetches: u64,
     /// The voters are about to get directory ids; see [`Replicas::follow_upgrade`].
     is_upgrading: bool,
+    /// An answer to an observer has a share of it until the next fetch of that observer, or the next check.
+    pub(crate) observer_bytes: Arc<Budget>,
 }
 
 /// A voter or an observer that has fetched; see `Leadership::replicas`.
@@ -38,10 +47,13 @@ pub struct Replica {
     pub is_voter: bool,
     /// It is a new voter, which counts only in an election by all voters. Stop no other voter meanwhile.
     pub is_new: bool,
-    /// When the leader has last accepted a fetch of it.
+    /// When the leader has last accepted a fetch of it, or has heard that it is still busy with that one.
     pub last_fetch_ms: Option<i64>,
-    /// It has all records that the leader had at this time.
+    /// It has all records that the leader had at this time. An observer gets only the committed ones.
     pub last_caught_up_ms: Option<i64>,
+    /// This voter has not answered the last announcement at its stored address. If it fetches anyway, that
+    /// address is probably wrong, and **the next election can fail**. Only `Member::run` finds this out.
+    pub is_unreachable: bool,
 }
 
 /// What one fetch says about its replica.
@@ -56,14 +68,30 @@ pub(crate) struct Report {
     /// It has a cluster id.
     pub(crate) names_cluster: bool,
     /// When the fetch came.
-    pub(crate) at_ms: Option<i64>,
-    /// The end of the leader's log at that time.
+    pub(crate) at: Option<Moment>,
+    /// The end of the records that it could get at that time.
     pub(crate) leader_end: Offset,
+}
+
+/// A time by both clocks of the leader.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Moment {
+    pub(crate) wall_ms: i64,
+    pub(crate) monotonic: Duration,
 }
 
 #[derive(Debug, Default)]
 struct Progress {
     last: Report,
+    /// Its last fetch or probe.
+    heard: Option<Moment>,
+    /// When it got its last answer, and the time from the answer before that to its next fetch.
+    answered_at: Option<Duration>,
+    round_trip: Duration,
+    share: Option<Share>,
+    /// For so many checks, the first answer with records since it has advanced can still be on a slow link.
+    checks_in_transit: Option<usize>,
+    is_unreachable: bool,
     caught_up_ms: Option<i64>,
     /// It has come as a new voter, and has not sent a high watermark since.
     is_new: bool,
@@ -92,7 +120,7 @@ struct Progress {
 impl Report {
     /// As in Kafka: under load, a sound replica only reaches the end that the leader had at its fetch before.
     fn caught_up_ms(self, before: Report) -> Option<i64> {
-        [self, before].into_iter().find(|fetch| self.end >= fetch.leader_end)?.at_ms
+        Some([self, before].into_iter().find(|fetch| self.end >= fetch.leader_end)?.at?.wall_ms)
     }
 
     fn has_caught_up(self, end: Offset) -> bool {
@@ -102,7 +130,8 @@ impl Report {
 
 impl Replicas {
     pub(crate) fn new(epoch: Epoch, leader: ReplicaKey) -> Replicas {
-        Replicas { epoch, leader, fetched: BTreeMap::new(), fetches: 0, is_upgrading: false }
+        let observer_bytes = Arc::new(Budget::new(OBSERVER_BYTES_MAX));
+        Replicas { epoch, leader, fetched: BTreeMap::new(), fetches: 0, is_upgrading: false, observer_bytes }
     }
 
     /// False if another directory fetches for this voter, which a static quorum knows only by its id. Also false for a replica that has the id of a
@@ -128,7 +157,7 @@ impl Replicas {
         let Some(new) = voter_of(voters, replica) else { return true };
         let progress = self.fetched.entry(new).or_default();
         if progress.new_since.is_none() {
-            (progress.last, progress.caught_up_ms) = (Report::default(), None);
+            (progress.last, progress.heard, progress.caught_up_ms) = (Report::default(), None, None);
         }
         progress.is_new = true;
         let since = *progress.new_since.get_or_insert(self.fetches);
@@ -163,7 +192,14 @@ impl Replicas {
 
         let (end, snapshot_part) = progress.furthest;
         progress.furthest = (end.max(report.end), snapshot_part.max(report.snapshot_part));
-        progress.has_advanced |= progress.furthest != (end, snapshot_part);
+        if progress.furthest != (end, snapshot_part) {
+            (progress.has_advanced, progress.checks_in_transit) = (true, None);
+        }
+
+        if let (Some(answered_at), Some(now)) = (progress.answered_at.take(), report.at) {
+            progress.round_trip = now.monotonic.saturating_sub(answered_at);
+        }
+        (progress.heard, progress.share) = (report.at, None);
 
         progress.new_since.take_if(|_| report.can_vote);
         progress.is_new &= !report.can_vote;
@@ -172,14 +208,61 @@ impl Replicas {
         progress.awaited_end.take_if(|end| report.has_caught_up(*end)).is_some()
     }
 
+    /// Notes a fetch of an older epoch, such as a probe. It shows only that a known replica is alive.
+    pub(crate) fn note_probe(&mut self, voters: &[ReplicaKey], replica: ReplicaKey, at: Moment) {
+        if self.progress_of(voters, replica).is_some()
+            && self.admit(voters, replica)
+            && let Some(progress) = self.progress_of(voters, replica)
+        {
+            (progress.heard, progress.has_fetched_since_check) = (Some(at), true);
+        }
+    }
+
+    /// Notes an answer with so many bytes of records or of a snapshot.
+    pub(crate) fn note_answer(
+        &mut self,
+        voters: &[ReplicaKey],
+        replica: ReplicaKey,
+        (bytes, share): (usize, Option<Share>),
+        at: Duration,
+    ) {
+        let Some(progress) = self.progress_of(voters, replica) else { return };
+        (progress.answered_at, progress.share) = (Some(at), share);
+        if bytes > 0 {
+            progress.checks_in_transit.get_or_insert(bytes / BYTES_PER_CHECK);
+        }
+    }
+
+    /// Notes whether a voter has answered at its address. True if that has failed twice in a row, although it
+    /// has fetched in between.
+    pub(crate) fn note_announcement(&mut self, voter: ReplicaKey, is_answered: bool) -> bool {
+        let Some(progress) = self.fetched.get_mut(&voter) else { return false };
+        let has_fetched = std::mem::take(&mut progress.has_fetched_since_announcement);
+        std::mem::replace(&mut progress.is_unreachable, !is_answered) && !is_answered && has_fetched
+    }
+
+    /// The time that this replica has last needed from an answer to its next fetch.
+    pub(crate) fn round_trip(&mut self, voters: &[ReplicaKey], replica: ReplicaKey) -> Duration {
+        self.progress_of(voters, replica).map_or(Duration::ZERO, |progress| progress.round_trip)
+    }
+
+    /// The last time since which a majority has been heard. `None` if none has been heard yet.
+    pub(crate) fn majority_heard_at(&self, voters: &[ReplicaKey], now: Duration) -> Option<Duration> {
+        let heard_at = |voter: &ReplicaKey| {
+            if voter.names(self.leader) { Some(now) } else { Some(self.fetched.get(voter)?.heard?.monotonic) }
+        };
+        reached_by_majority(voters.iter().map(heard_at).collect()).flatten()
+    }
+
+    fn progress_of(&mut self, voters: &[ReplicaKey], replica: ReplicaKey) -> Option<&mut Progress> {
+        self.fetched.get_mut(&voter_of(voters, replica).unwrap_or(replica))
+    }
+
     /// The highest offset below which a majority of the voters has all records.
     pub(crate) fn majority_end(&self, voters: &[ReplicaKey], own_end: Offset) -> Option<Offset> {
         let end_of =
             |voter: &ReplicaKey| if voter.names(self.leader) { own_end } else { self.end_of(*voter) };
-        let mut ends: Vec<Offset> = voters.iter().map(end_of).collect();
-
-        ends.sort_unstable();
-        ends.into_iter().nth_back(majority_of(voters.len()) - 1)
+        reached_by_majority(voters.iter().map(end_of).collect())
     }
 
     fn end_of(&self, replica: ReplicaKey) -> Offset {
@@ -192,8 +275,9 @@ impl Replicas {
             end: progress.last.end,
             is_voter: voters.contains(key),
             is_new: progress.is_new,
-            last_fetch_ms: progress.last.at_ms,
+            last_fetch_ms: progress.heard.map(|at| at.wall_ms),
             last_caught_up_ms: progress.caught_up_ms,
+            is_unreachable: progress.is_unreachable && voters.contains(key),
         };
         self.fetched.iter().map(describe).collect()
     }
@@ -270,11 +354,17 @@ impl Replicas {
         })
     }
 
-    /// True if a majority has the records below `end`, or has come closer to them since the last call.
+    /// True if a majority has the records below `end`, has come closer to them since the last call, or may
+    /// still be receiving a large answer.
     pub(crate) fn take_is_storing(&mut self, voters: &[ReplicaKey], end: Offset) -> bool {
-        let is_storing =
-            self.has_majority(voters, |progress| progress.last.end >= end || progress.has_advanced);
-        self.fetched.values_mut().for_each(|progress| progress.has_advanced = false);
+        let is_storing = self.has_majority(voters, |progress| {
+            progress.last.end >= end || progress.has_advanced || progress.checks_in_transit > Some(0)
+        });
+
+        for progress in self.fetched.values_mut() {
+            progress.has_advanced = false;
+            progress.checks_in_transit = progress.checks_in_transit.map(|checks| checks.saturating_sub(1));
+        }
         is_storing
     }
 
@@ -288,6 +378,7 @@ impl Replicas {
                 (progress.directory_id, progress.new_since, progress.last.can_vote) = (None, None, false);
             }
 
+            progress.share = None;
             progress.awaited_end.take_if(|_| progress.is_overdue);
             progress.is_overdue = progress.awaited_end.is_some();
             has_fetched || voters.contains(key)
@@ -319,6 +410,13 @@ impl Replicas {
         };
         voters.iter().copied().filter(|voter| !voter.names(self.leader) && !has_fetched(voter)).collect()
     }
+}
+
+/// The highest value that a majority has reached.
+fn reached_by_majority<T: Ord>(mut values: Vec<T>) -> Option<T> {
+    let majority = majority_of(values.len());
+    values.sort_unstable();
+    values.into_iter().nth_back(majority - 1)
 }
 
 pub(crate) fn voter_of(voters: &[ReplicaKey], replica: ReplicaKey) -> Option<ReplicaKey> {

@@ -101,6 +101,15 @@ impl MetadataLog {
     /// # Cancel safety
     /// Dropping the future changes nothing.
     pub async fn answer_fetch(&self, asked: EpochEnd, bytes_max: usize) -> Result<FetchAnswer, ReadError> {
+        self.answer_fetch_with(asked, Isolation::Uncommitted, bytes_max).await
+    }
+
+    pub(crate) async fn answer_fetch_with(
+        &self,
+        asked: EpochEnd,
+        isolation: Isolation,
+        bytes_max: usize,
+    ) -> Result<FetchAnswer, ReadError> {
         let contents = &self.shared().contents;
         loop {
             self.shared().check_open()?;
@@ -111,7 +120,7 @@ impl MetadataLog {
                 Validity::Diverging(end) => return Ok(FetchAnswer::Diverging(end)),
                 Validity::Snapshot(id) => return Ok(FetchAnswer::Snapshot(id)),
             }
-            let read = self.read(asked.end_offset, Isolation::Uncommitted, bytes_max).await;
+            let read = self.read(asked.end_offset, isolation, bytes_max).await;
             let high_watermark = self.leaders_high_watermark();
             // If records were removed since the check, then check, records, and high watermark may be of different histories.
             if contents.with(|contents| contents.ends().generation) == generation {

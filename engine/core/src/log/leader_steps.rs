@@ -1,14 +1,17 @@
 //! The steps that a `Leadership` needs of its log: whether it lasts, its replicas, and its waits.
 
 use crate::contents::log::{Contents, Ends};
-use crate::contents::replicas::{Replicas, voter_of};
-use crate::log::fetch::validate_fetch;
+use crate::contents::replicas::{Moment, Replicas, voter_of};
+use crate::log::fetch::{FetchAnswer, validate_fetch};
 use crate::log::handle::MetadataLog;
+use crate::sync::budget::Share;
 use crate::values::election::{ReplicaKey, distinct_voters};
 use crate::values::error::QueueClosed;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::append::AppendError;
+use crate::values::outcome::read::{Isolation, ReadError};
 use crate::values::position::{EpochEnd, Validity};
+use bytes::Bytes;
 use std::sync::Arc;
 
 impl MetadataLog {
@@ -39,15 +42,21 @@ impl MetadataLog {
         cause
     }
 
+    pub(crate) fn now(&self) -> Moment {
+        Moment { wall_ms: self.now_ms(), monotonic: self.rt().monotonic() }
+    }
+
     /// The end of the log with all appends that are queued.
     pub(crate) fn queued_end(&self) -> Offset {
         self.shared().log_queue.with(|order, _| order.next)
     }
 
-    /// True if the queue of appends is more than half full.
-    pub(crate) fn is_queue_crowded(&self) -> bool {
+    /// Unlike a share that must fit, this one does not depend on its size. So small appends cannot keep a
+    /// large one out.
+    pub(crate) fn take_share_unless_full(&self, bytes: usize) -> Result<Share, AppendError> {
         let budget = &self.shared().budget;
-        budget.used() > budget.limit() / 2
+        let full = || AppendError::QueueFull { waiting: budget.used(), limit: budget.limit() };
+        budget.try_take_beyond(bytes).ok_or_else(full)
     }
 
     /// True if a committed record of this epoch ends at `end`.
@@ -87,7 +96,7 @@ impl MetadataLog {
     /// In one step: compares the log of a replica with this one, calls `note`, and commits what a majority
     /// now has. Returns true if that log is a prefix of this one.
     ///
-    /// `note` gets that result, and the end of this log. It returns true if a task waits for this fetch.
+    /// `note` gets that result, and the end of what the replica may read. It returns true if a task waits for this fetch.
     pub(crate) fn count_fetch<E>(
         &self,
         epoch: Epoch,
@@ -103,7 +112,7 @@ impl MetadataLog {
             let mut is_voter = false;
             let noted = contents.with_replicas(epoch, |replicas, voters| {
                 is_voter = voter_of(voters, replica).is_some();
-                note(replicas, voters, is_prefix, end)
+                note(replicas, voters, is_prefix, if is_voter { end } else { before })
             });
 
             // Most fetches come from observers, which commit nothing.
@@ -120,18 +129,44 @@ impl MetadataLog {
         Ok(is_prefix)
     }
 
-    /// The end of the records that a replica may have, unless it may have all. One that is no voter gets a
-    /// change of the voters only after its commit.
-    ///
-    /// If only a removed voter had that record, it would not campaign. It would also refuse its vote to the
-    /// shorter logs of the others, which may still need it.
-    pub(crate) fn fetch_end_max(&self, replica: ReplicaKey) -> Option<Offset> {
+    pub(crate) fn has_voter(&self, replica: ReplicaKey) -> bool {
         self.shared().contents.with(|contents| {
-            let (changed_at, set) = contents.control().last_voters()?;
-            let committed = contents.ends().high_watermark;
+            let voters = contents.control().last_voters();
+            voters.is_some_and(|(_, set)| replica.entry_in(distinct_voters(set)).is_some())
+        })
+    }
 
-            let is_voter = || replica.entry_in(distinct_voters(set)).is_some();
-            (changed_at? >= committed && !is_voter()).then_some(committed)
+    /// As [`answer_fetch`](MetadataLog::answer_fetch), but an observer gets only committed records. So it
+    /// takes no bandwidth from the voters before a commit.
+    ///
+    /// A change of the voters needs that, too. If only a removed voter had its record, it would not campaign.
+    /// It would also refuse its vote to the shorter logs of the others, which may still need it.
+    pub(crate) async fn answer_replica(
+        &self,
+        replica: ReplicaKey,
+        asked: EpochEnd,
+        bytes_max: usize,
+    ) -> Result<FetchAnswer, ReadError> {
+        if self.has_voter(replica) {
+            let answer = self.answer_fetch(asked, bytes_max).await?;
+            // Its removal may have been appended meanwhile.
+            if self.has_voter(replica) {
+                return Ok(answer);
+            }
+        }
+        self.answer_fetch_with(asked, Isolation::Committed, bytes_max).await
+    }
+
+    /// For a follower whose log is a prefix of this one.
+    pub(crate) fn answer_without_records(&self) -> FetchAnswer {
+        FetchAnswer::Records { bytes: Bytes::new(), high_watermark: self.leaders_high_watermark() }
+    }
+
+    /// True if the committed records from this offset on are in memory, and have at most so many bytes.
+    pub(crate) fn is_near_commit(&self, from: Offset, bytes_max: usize) -> bool {
+        self.shared().contents.change_quietly(|contents| {
+            let committed = contents.ends().high_watermark;
+            from >= committed || contents.recent_mut().has_within(from..committed, bytes_max)
         })
     }
 }

@@ -6,7 +6,7 @@ use crate::log::handle::MetadataLog;
 use crate::sync::oneshot::oneshot;
 use crate::values::config::LogConfig;
 use crate::values::election::Election;
-use crate::values::ids::Offset;
+use crate::values::ids::{Leader, Offset};
 use crate::values::outcome::close::WaitError;
 use crate::values::outcome::vote::QuorumWriteError;
 use crate::values::position::EpochEnd;
@@ -42,6 +42,11 @@ impl MetadataLog {
                 is_marked_new: order.new_voter_mark.is_some(),
             })
         })
+    }
+
+    /// The leader in `quorum-state`. Unlike the election, it names this node also after a restart.
+    pub(crate) fn recorded_leader(&self) -> Option<Leader> {
+        self.shared().log_queue.with(|order, _| order.recorded?.known_leader())
     }
 
     /// True if the next append would begin at `end`, and no truncation or snapshot is about to change that.

@@ -44,6 +44,8 @@ mod fetch_limits;
 pub(crate) mod findings;
 mod identity_files;
 mod learned;
+#[cfg(feature = "loader")]
+pub(crate) mod link;
 pub(crate) mod listeners;
 mod log_properties;
 pub(crate) mod loopback;

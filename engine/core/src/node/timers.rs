@@ -20,7 +20,7 @@ pub(super) const KEYS: [&str; 5] =
 #[non_exhaustive]
 pub struct Timers {
     /// `controller.quorum.fetch.timeout.ms`, 2 s. A voter campaigns if its leader is silent for this long. A
-    /// leader announces itself after half of it, and checks its majority after one and a half.
+    /// leader announces itself after half of it, and steps down after one and a half without a majority.
     pub fetch_timeout: Duration,
     /// `controller.quorum.election.timeout.ms`, 1 s. Without a leader, a voter campaigns after a random time
     /// between once and twice this.
@@ -28,10 +28,11 @@ pub struct Timers {
     /// `controller.quorum.election.backoff.max.ms`, 1 s. After a hand-over, the first successor campaigns at
     /// once, and the others within this time.
     pub election_backoff_max: Duration,
-    /// `controller.quorum.request.timeout.ms`, 2 s. The longest wait for an answer, and for the last commit
-    /// of a leader that stops.
+    /// `controller.quorum.request.timeout.ms`, 2 s. The wait for an answer, and for the last commit of a
+    /// leader that stops. After a timeout, the next fetch has twice the time.
     pub request_timeout: Duration,
-    /// `controller.quorum.retry.backoff.ms`, 20 ms. The pause after a fetch that was not served.
+    /// `controller.quorum.retry.backoff.ms`, 20 ms. The pause after a failed request. It doubles with each
+    /// failure in a row.
     pub retry_backoff: Duration,
 }
 
@@ -69,6 +70,12 @@ impl Timers {
     /// How long a leader holds a fetch without new records: Kafka's 500 ms, or less with shorter timeouts.
     pub fn fetch_wait(&self) -> Duration {
         Duration::from_millis(500).min(self.fetch_timeout / 4).min(self.request_timeout / 4)
+    }
+
+    /// As in Kafka, a leader needs a fetch of a majority within this time.
+    #[cfg(feature = "loader")]
+    pub(crate) fn check_period(&self) -> Duration {
+        self.fetch_timeout * 3 / 2
     }
 }
 

@@ -15,7 +15,6 @@ use crate::values::election::Election;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::vote::VoteOutcome;
 use crate::values::position::EpochEnd;
-use std::sync::Weak;
 
 impl Member {
     /// Asks the voters to elect this node. Call it when no leader has answered for some time. **It needs a
@@ -92,19 +91,21 @@ impl Member {
     where
         F: Future<Output = Result<Answer<VoteRequest, bool>, E>>,
     {
-        self.inner.contact.lock().heard = Weak::new();
+        self.inner.contact.lock().begin_campaign();
         let mut round = Round::pre_votes(self, election).ok_or(QuorumError::NotAVoter { node: self.id() })?;
         if round.is_alone() {
             self.check_may_lead_alone().await?;
         } else if let Some(write) = self.slow_write() {
             return self.lose(QuorumError::SlowDisk { write });
-        } else if self.inner.setbacks.lock().leave_out_campaign(self.ends().high_watermark) {
+        } else if self.inner.setbacks.lock().leaves_out_campaign(self.ends().high_watermark) {
             return self.lose(QuorumError::OthersFirst);
         }
 
         while let Some(tally) = round.run(ask).await? {
             if round.is_won(&tally) {
-                return Ok(Some(round));
+                // If two nodes have granted each other's pre-votes, only the one with the lower id goes on.
+                let rival = self.inner.contact.lock().pre_voted;
+                return Ok(rival.is_none_or(|(rival, ..)| rival > self.id()).then_some(round));
             }
             if round.needs_all || !tally.missing.is_empty() {
                 return self.lose(round.explain_loss(tally));

@@ -3,7 +3,7 @@
 use super::error::QuorumError;
 use super::leader_state::LeaderState;
 use crate::contents::observed::View;
-use crate::values::ids::{Endpoint, Epoch, Leader};
+use crate::values::ids::{Endpoint, Epoch, Leader, NodeId};
 use std::collections::VecDeque;
 use std::sync::Weak;
 use std::time::Duration;
@@ -18,12 +18,16 @@ pub(super) struct Contact {
     pub(super) heard: Weak<Epoch>,
     /// The last epoch whose leader has resigned. Its last answer to a fetch may arrive after that.
     pub(super) resigned: Option<Epoch>,
+    /// The last pre-vote that this node has granted since it has begun a campaign: to whom, the epoch, and when.
+    pub(super) pre_voted: Option<(NodeId, Epoch, Duration)>,
     /// A node has refused this one because of its static voters.
     pub(super) has_met_other_voter_set: bool,
     /// The newest epoch that this node has begun to store because another one has named it.
     pub(super) newest_epoch: Epoch,
     /// The addresses that a leader has sent with its announcement.
     pub(super) announced: Option<(Leader, Vec<Endpoint>)>,
+    /// The last addresses of a leader that a refused fetch has named.
+    pub(super) told: Option<(Leader, Vec<Endpoint>)>,
     pub(super) obstacle: Option<QuorumError>,
     /// The last warnings since the node was served or elected.
     warnings: VecDeque<String>,
@@ -49,6 +53,10 @@ impl View for News {
 impl Contact {
     pub(super) fn hear_of(&mut self, epoch: Epoch) {
         self.newest_epoch = self.newest_epoch.max(epoch);
+    }
+
+    pub(super) fn begin_campaign(&mut self) {
+        (self.heard, self.pre_voted) = (Weak::new(), None);
     }
 
     pub(super) fn has_leader_in(&self, epoch: Epoch) -> bool {

@@ -9,6 +9,7 @@ use super::error::QuorumError;
 use super::owners::Owners;
 use super::term::Term;
 use crate::bootstrap::{ReplayedState, metadata_version_upgrade};
+use crate::contents::backlog::Backlog;
 use crate::contents::marks::Mark;
 use crate::error::EngineError;
 use crate::values::error::ErrorKind;
@@ -31,8 +32,7 @@ pub(super) struct Draft {
     replayed: ReplayedState,
     /// The end of this leader's last change of the voters. The log knows a change only when it is written.
     pub(super) voters_end: Offset,
-    /// The end of what was queued when the queue has last refused an append.
-    pub(super) full_queue_end: Offset,
+    pub(super) backlog: Backlog,
 }
 
 impl Draft {
@@ -45,7 +45,7 @@ impl Draft {
             editor: Editor::new(image),
             replayed,
             voters_end: Offset::ZERO,
-            full_queue_end: Offset::ZERO,
+            backlog: Backlog::default(),
         })
     }
 
@@ -91,7 +91,7 @@ impl Draft {
             self.apply(Some(&mut copy), records, &rules).and(Err(error))
         })?;
         let bytes = batches.iter().map(|batch| batch.bytes.len()).sum();
-        let mut share = term.log.take_share(bytes).inspect_err(|_| self.full_queue_end = self.end())?;
+        let mut share = term.log.take_share_unless_full(bytes)?;
 
         // This is the last step that can refuse. The image changes here, so a later failure ends the term.
         self.apply(None, records, &rules)?;
@@ -103,6 +103,7 @@ impl Draft {
             let queued = term.log.queue_for_leadership(share, term.epoch, self.end(), batch);
             self.advance_to(term, queued.map_err(|error| term.end_after(error))?);
         }
+        self.backlog.push(self.end(), bytes, term.log.options().queue_bytes_max / 2);
         Ok(self.end())
     }
 

@@ -27,7 +27,7 @@ pub enum QuorumError {
         cause: Option<Arc<AppendError>>,
     },
     #[error(
-        "this node has stopped leading epoch {epoch}, because no majority has fetched since the election or its last check"
+        "this node has stopped leading epoch {epoch}, because no majority has fetched in time; check the other voters, and their links to this node"
     )]
     #[non_exhaustive]
     NoMajority { epoch: Epoch },

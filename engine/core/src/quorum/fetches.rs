@@ -1,27 +1,38 @@
 //! The answers to Fetch and FetchSnapshot. A leader counts the fetch, waits for news, and then reads.
+//!
+//! The answers to observers share a limit of bytes, so that hundreds of them can catch up at once. One whose
+//! turn does not come before its timer ends gets no records, or a small part of its snapshot.
 
 use super::member::Member;
 use super::messages::{Answer, BROKER_NOT_AVAILABLE, FetchReply, FetchRequest, NEW_VOTER, Refusal, Wanted};
 use super::term::Term;
+use crate::contents::log::Ends;
 use crate::contents::replicas::{Replicas, Report};
 use crate::error::EngineError;
 use crate::log::fetch::FetchAnswer;
+use crate::sync::budget::Share;
+use crate::values::config::ANSWER_BYTES_MAX;
 use crate::values::election::{Election, ReplicaKey};
 use crate::values::error::ErrorKind;
 use crate::values::ids::{Offset, SnapshotId};
 use crate::values::snapshot::fault::SnapshotError;
 use crate::values::snapshot::transfer::SnapshotBytes;
-use futures_util::future::select;
-use kraftlog_codecs::batch::Batch;
+use futures_util::future::{Either, select};
 use std::cmp::Ordering;
 use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
 
 /// Kafka's answer to a fetch with the id of the leader. `INVALID_REQUEST` would end the process of a Kafka node.
 const UNKNOWN_SERVER_ERROR: Refusal = Refusal::Code(-1);
+/// Such an answer to an observer needs no share.
+const SMALL_ANSWER_BYTES: usize = 32 << 10;
+/// The longest delay of a new high watermark.
+const LINGER_MAX: Duration = Duration::from_millis(10);
 
 impl Member {
     /// Answers a follower. While this node has a [`Leadership`](super::Leadership), the fetch counts for the high watermark. Otherwise it is
-    /// refused, and the answer names the leader. A fetch never changes the epoch.
+    /// refused, and the answer names the leader. A fetch never changes the epoch. An observer gets only committed records.
     ///
     /// If there are no new records and no new high watermark, the answer waits for them until `timer` ends. Kafka waits for 500 ms. With
     /// `async {}`, it does not wait.
@@ -36,6 +47,10 @@ impl Member {
         self.log().check_writable()?;
         let election = self.election();
         if let Err(refusal) = self.check_fetch(&request, election) {
+            if refusal == Refusal::OldEpoch {
+                let (replica, now) = (request.replica, self.log().now());
+                self.log().with_replicas(election.epoch, |all, voters| all.note_probe(voters, replica, now));
+            }
             return Ok(self.answer_with(request, election, Err(refusal)));
         }
 
@@ -87,33 +102,73 @@ async fn serve(
         Err(refusal) => return Ok(Err(refusal)),
     };
 
-    match request.wanted {
-        Wanted::Records { position, high_watermark } => {
-            let limit = || log.fetch_end_max(request.replica);
+    let turn = wait_for_turn(term, request, is_prefix, committed_before);
+    let (has_turn, mut share) = match select(pin!(turn), pin!(timer)).await {
+        Either::Left((share, _)) => (true, share?),
+        Either::Right(_) => (false, None),
+    };
 
-            // If this fetch raises the high watermark, that is news also for a follower that does not tell its own.
-            let known = high_watermark.clamp(FetchAnswer::NO_HIGH_WATERMARK, committed_before);
-            if is_prefix {
-                let news = term.wait(|ends| {
-                    limit().unwrap_or(ends.end) > position.end_offset || log.leaders_high_watermark() > known
-                });
-                select(pin!(news), pin!(timer)).await;
-            }
-
-            let mut reply = log.answer_fetch(position, request.bytes_max).await?;
-            if let FetchAnswer::Records { bytes, .. } = &mut reply
-                && let Some(end) = limit()
-            {
-                bytes.truncate(len_below(bytes, end));
-            }
-            Ok(Ok(FetchReply::Log(reply)))
+    let reply = match request.wanted {
+        Wanted::Records { position, .. } if has_turn => {
+            FetchReply::Log(log.answer_replica(request.replica, position, request.bytes_max).await?)
         }
-        Wanted::Snapshot { id, position } => match snapshot_part(term, request, id, position).await {
-            Err(SnapshotError::Unknown { .. }) => Ok(Err(Refusal::SnapshotNotFound)),
-            Err(SnapshotError::PositionOutOfRange { .. }) => Ok(Err(Refusal::PositionOutOfRange)),
-            part => Ok(Ok(FetchReply::Snapshot(part?))),
-        },
+        Wanted::Records { .. } => FetchReply::Log(log.answer_without_records()),
+        Wanted::Snapshot { id, position } => {
+            let bytes_max =
+                request.bytes_max.clamp(1, if has_turn { usize::MAX } else { SMALL_ANSWER_BYTES });
+            match snapshot_part(term, request, id, position, bytes_max).await {
+                Err(SnapshotError::Unknown { .. }) => return Ok(Err(Refusal::SnapshotNotFound)),
+                Err(SnapshotError::PositionOutOfRange { .. }) => return Ok(Err(Refusal::PositionOutOfRange)),
+                part => FetchReply::Snapshot(part?),
+            }
+        }
+    };
+
+    let (bytes, now) = (reply.len(), log.rt().monotonic());
+    share.iter_mut().for_each(|share| share.shrink_to(bytes));
+    log.with_replicas(term.epoch, |all, voters| {
+        all.note_answer(voters, request.replica, (bytes, share), now)
+    });
+    Ok(Ok(reply))
+}
+
+/// Waits for something to tell, and then for the share of an observer.
+async fn wait_for_turn(
+    term: &Term,
+    request: &FetchRequest,
+    is_prefix: bool,
+    committed_before: Offset,
+) -> Result<Option<Share>, EngineError> {
+    let log = &term.log;
+    let is_voter = || log.has_voter(request.replica);
+
+    if let Wanted::Records { position, high_watermark } = request.wanted {
+        if !is_prefix {
+            return Ok(None);
+        }
+
+        // If this fetch raises the high watermark, that is news also for a follower that does not tell its own.
+        let known = high_watermark.clamp(FetchAnswer::NO_HIGH_WATERMARK, committed_before);
+        let has_records =
+            |ends: Ends| position.end_offset < if is_voter() { ends.end } else { ends.high_watermark };
+        term.wait(|ends| has_records(ends) || log.leaders_high_watermark() > known).await?;
+
+        // After an answer with only the commit, the next append would wait for a round trip. So this waits for a
+        // fraction of that time.
+        if !has_records(log.ends()) && is_voter() {
+            let round_trip = term.with_replicas(|all, voters| all.round_trip(voters, request.replica))?;
+            select(pin!(term.wait(has_records)), log.rt().sleep(LINGER_MAX.min(round_trip / 4))).await;
+        }
+        if log.is_near_commit(position.end_offset, SMALL_ANSWER_BYTES) {
+            return Ok(None);
+        }
     }
+
+    if is_voter() {
+        return Ok(None);
+    }
+    let budget = term.with_replicas(|replicas, _| Arc::clone(&replicas.observer_bytes))?;
+    Ok(Some(budget.take(ANSWER_BYTES_MAX).await))
 }
 
 /// A fetch that is refused here counts for nothing.
@@ -137,6 +192,7 @@ async fn snapshot_part(
     request: &FetchRequest,
     id: SnapshotId,
     position: u64,
+    bytes_max: usize,
 ) -> Result<SnapshotBytes, SnapshotError> {
     let replace_sent = |sent| {
         term.log.with_replicas(term.epoch, |replicas, _| replicas.replace_sent(request.replica, sent))?
@@ -147,22 +203,11 @@ async fn snapshot_part(
         while reader.next_batch().await?.is_some() {}
     }
 
-    let part = term.log.snapshot_bytes(id, position, request.bytes_max.max(1)).await?;
+    let part = term.log.snapshot_bytes(id, position, bytes_max).await?;
     if position + part.bytes.len() as u64 == part.len {
         replace_sent(Some(id));
     }
     Ok(part)
-}
-
-/// The length of the batches that end at or before `end`.
-fn len_below(bytes: &[u8], end: Offset) -> usize {
-    let mut len = 0;
-    while let Ok(batch) = Batch::parse(&bytes[len..])
-        && batch.header().next_offset() <= end.0
-    {
-        len += batch.bytes().len();
-    }
-    len
 }
 
 /// Notes the fetch, and commits what a majority now has. Returns true if the follower's log is a prefix of the leader's. Any other log counts as empty.
@@ -171,10 +216,10 @@ fn count(term: &Term, request: &FetchRequest) -> Result<bool, Refusal> {
         Wanted::Records { position, .. } => Some(position),
         Wanted::Snapshot { .. } => None,
     };
-    let (at_ms, names_cluster) = (Some(term.log.now_ms()), request.cluster.id.is_some());
+    let (at, names_cluster) = (Some(term.log.now()), request.cluster.id.is_some());
     term.log.count_fetch(term.epoch, request.replica, position, |replicas, voters, is_prefix, leader_end| {
         admit(replicas, voters, request)?;
-        let report = Report { at_ms, leader_end, names_cluster, ..report_of(request.wanted, is_prefix) };
+        let report = Report { at, leader_end, names_cluster, ..report_of(request.wanted, is_prefix) };
         Ok(replicas.note(voters, request.replica, report))
     })
 }

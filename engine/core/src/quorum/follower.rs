@@ -7,6 +7,7 @@ use crate::error::EngineError;
 use crate::log::fetch::{FetchAnswer, FetchError, FetchOutcome};
 use crate::log::member_steps::FetchState;
 use crate::log::snapshot::receive::SnapshotReceiver;
+use crate::node::link::FETCH_BYTES;
 use crate::values::ids::{Epoch, Leader};
 use crate::values::outcome::truncate::TruncateError;
 use crate::values::position::EpochEnd;
@@ -14,9 +15,6 @@ use crate::values::snapshot::receive_error::SnapshotReceiveError;
 use crate::values::snapshot::transfer::SnapshotBytes;
 use crate::values::snapshot::write_error::SnapshotWriteError;
 use std::sync::Arc;
-
-/// What a Kafka node asks for.
-const FETCH_BYTES_MAX: usize = 1 << 20;
 
 /// Copies the log of whichever node leads. Send its [`request`](Follower::request), [`apply`](Follower::apply) the answer, and repeat.
 ///
@@ -35,10 +33,16 @@ impl Member {
     pub fn follower(&self) -> Follower {
         Follower { member: self.clone(), transfer: None, heard: Arc::default() }
     }
+
+    pub(super) fn fetch_limit(&self, wanted: Wanted) -> Option<usize> {
+        let limits = self.inner.fetch_limits;
+        if matches!(wanted, Wanted::Records { .. }) { limits.records } else { limits.snapshot }
+    }
 }
 
 impl Follower {
     /// The next request. It reports only records that are durable, so you can send it at any time, and more than once.
+    /// It asks for 1 MiB, or for what Kafka's two settings for the size of a fetch say.
     ///
     /// # Errors
     /// This node leads, or its log is closed or fenced.
@@ -49,13 +53,14 @@ impl Follower {
         let high_watermark =
             if is_marked_new { NEW_VOTER } else { high_watermark.unwrap_or(FetchAnswer::NO_HIGH_WATERMARK) };
         let records = Wanted::Records { position: durable, high_watermark };
+        let wanted = election.known_leader().and_then(|leader| self.next_part(leader)).unwrap_or(records);
         Ok(FetchRequest {
             cluster: self.member.cluster(),
             leader: election.leader,
             replica: self.member.key(),
             epoch: election.epoch,
-            wanted: election.known_leader().and_then(|leader| self.next_part(leader)).unwrap_or(records),
-            bytes_max: FETCH_BYTES_MAX,
+            wanted,
+            bytes_max: self.member.fetch_limit(wanted).unwrap_or(FETCH_BYTES),
         })
     }
 
@@ -95,6 +100,8 @@ impl Follower {
             (_, Err(Refusal::DuplicateVoter)) => {
                 return Err(QuorumError::DuplicateVoter { node: self.member.id() }.into());
             }
+            // These say nothing about the snapshot, because any other node may have answered.
+            (_, Err(Refusal::NotLeader | Refusal::UnknownEpoch | BROKER_NOT_AVAILABLE)) => return Ok(false),
             (_, Err(_)) => {
                 self.transfer.take_if(|_| is_next_part);
                 return Ok(false);

@@ -40,7 +40,8 @@ impl Leadership {
         }
 
         let heard =
-            try_join_all(self.other_voters().into_iter().map(|voter| self.wait_for_fetch(voter))).await;
+            try_join_all(self.member().other_voters().into_iter().map(|voter| self.wait_for_fetch(voter)))
+                .await;
 
         self.with_draft(|draft| {
             // Another call may have been faster.

@@ -32,18 +32,13 @@ pub(super) enum Phase {
 /// What a leader remembers from one check to the next; see `quorum_check.rs`.
 #[derive(Default)]
 pub(super) struct Checks {
-    pub(super) own_grace: Duration,
-    pub(super) others_grace: Duration,
-    pub(super) last_check: Moment,
-    /// From here on, the followers must store records. A period ends with a check, but not with each one.
-    pub(super) period: Moment,
-}
-
-/// A time, and the end of the log then.
-#[derive(Default, Clone, Copy)]
-pub(super) struct Moment {
-    pub(super) at: Duration,
-    pub(super) end: Offset,
+    /// The end of the log at the last check, or before the epoch.
+    pub(super) last_end: Offset,
+    /// The checks in this period, and when it has begun.
+    pub(super) count: u32,
+    pub(super) since: Duration,
+    /// The end of the log at that time. It is 0 in the first period, in which a follower may have to truncate.
+    pub(super) end_to_store: Offset,
 }
 
 impl LeaderState {

@@ -8,7 +8,6 @@ use super::member::{Candidacy, Member};
 use super::messages::{BeginEpochRequest, EndEpochRequest};
 use super::pauses::Pauses;
 use super::term::Term;
-use crate::contents::log::Ends;
 use crate::contents::replicas::{Replica, Replicas};
 use crate::error::EngineError;
 use crate::values::election::ReplicaKey;
@@ -24,7 +23,7 @@ use std::sync::Arc;
 
 /// The right to append in one epoch. Get it from [`Member::wait_for_leadership`]. Clones share it.
 ///
-/// [`Member::run`] keeps a clone, and calls `activate`, `announcements`, `check_quorum`, and `hand_over`.
+/// [`Member::run`] keeps a clone, and calls `activate`, `check_quorum`, and `hand_over`.
 ///
 /// While it lasts, the member serves and counts the followers. A record is committed when it is durable on a
 /// majority of the voters, together with a record of this epoch.
@@ -89,13 +88,16 @@ impl Leadership {
 
         // From here on, an error or a dropped future ends the term.
         let inner = Arc::new(LeaderState::new(Term { log: log.clone(), epoch }));
-        let Ends { end, high_watermark, .. } = log.ends();
+        let last_end = log.ends().end;
         if let Err(error) = log.become_leader(epoch, &own_entry, granting).await {
             return if log.has_passed(epoch) { Ok(None) } else { Err(error.into()) };
         }
 
-        member.inner.setbacks.lock().begin_leadership(high_watermark);
-        *inner.checks.lock() = Checks::new(member, candidacy.since, end);
+        let since = log.rt().monotonic();
+        let periods =
+            since.saturating_sub(candidacy.since).div_duration_f64(member.inner.timers.check_period());
+        member.inner.setbacks.lock().begin_leadership(periods as u32);
+        *inner.checks.lock() = Checks { last_end, since, ..Checks::default() };
         member.inner.contact.lock().forget_troubles();
 
         member.inner.news.change(|news| news.leadership = Arc::downgrade(&inner));
@@ -188,8 +190,8 @@ impl Leadership {
     /// - one write of this node has been waiting for the disk, for at least half a second;
     /// - or, for as long, no majority has stored any of the records that wait.
     ///
-    /// All disks may be slow. So after an election of several seconds, or if this node has last stepped down
-    /// because of a disk, it skips checks for up to five minutes at a time. Its first quick commit ends that.
+    /// A large answer gives its voter more time. All disks or links may be slow, so after a slow election, or
+    /// after leaderships without a quick commit, it skips up to 63 of 64 checks. A quick commit ends that.
     /// While [`activate`](Leadership::activate) waits for the loader, a check tests the disk with a write.
     ///
     /// # Errors
@@ -200,9 +202,7 @@ impl Leadership {
 
         let reason = self.inner.checks.lock().run(self.member(), term)?;
         if let Some(reason) = reason {
-            let _ = self.resign();
-            self.member().note_obstacle(reason.clone());
-            return Err(reason.into());
+            return Err(self.step_down(reason));
         }
 
         // The activation may wait for a read, and no client can append until then.
@@ -291,6 +291,12 @@ impl Leadership {
         }
     }
 
+    pub(super) fn step_down(&self, reason: QuorumError) -> EngineError {
+        let _ = self.resign();
+        self.member().note_obstacle(reason.clone());
+        reason.into()
+    }
+
     pub(super) fn is_handing_over(&self) -> bool {
         matches!(*self.inner.phase.lock(), Phase::HandingOver)
     }
@@ -304,17 +310,12 @@ impl Leadership {
         BeginEpochRequest { cluster: self.member().cluster(), voter, leader: self.leader() }
     }
 
-    pub(super) fn other_voters(&self) -> Vec<ReplicaKey> {
-        let voters = self.member().voters();
-        voters.iter().map(ReplicaKey::from).filter(|voter| voter.id != self.member().id()).collect()
-    }
-
     fn leader(&self) -> Leader {
         Leader { node: self.member().id(), epoch: self.epoch() }
     }
 
     fn successors(&self) -> Vec<ReplicaKey> {
-        let mut successors = self.other_voters();
+        let mut successors = self.member().other_voters();
         // After the end, nothing is known of their logs, and any order will do.
         let _ = self
             .term()

@@ -12,7 +12,7 @@ use crate::error::EngineError;
 use crate::loader::Loader;
 use crate::log::handle::MetadataLog;
 use crate::metrics::Metrics;
-use crate::node::{ClusterId, IdentityFiles, Node, NodeConfig, Timers};
+use crate::node::{ClusterId, FetchLimits, IdentityFiles, Node, NodeConfig, Timers};
 use crate::sync::Mutex;
 use crate::values::config::{LogConfig, Role};
 use crate::values::election::{Election, ReplicaKey, distinct_voters};
@@ -44,6 +44,7 @@ pub(super) struct Inner {
     config: NodeConfig,
     /// Those of `config`. If they are invalid, `run` refuses them, and these are the defaults.
     pub(super) timers: Timers,
+    pub(super) fetch_limits: FetchLimits,
     pub(super) cluster_id: ClusterId,
     /// Weak, because it holds the locks of the directories.
     pub(super) identity: Weak<IdentityFiles>,
@@ -94,6 +95,7 @@ impl Member {
             key: ReplicaKey { id: config.node_id(), directory_id },
             static_voters: Arc::new(config.static_voters().iter().map(|voter| voter.id).collect()),
             timers: config.timers().unwrap_or_default(),
+            fetch_limits: config.fetch_limits(),
             config,
             cluster_id: node.cluster_id().clone(),
             identity: Arc::downgrade(&node.identity_files()),
@@ -265,6 +267,10 @@ impl Member {
 
         // An only voter is new only after a format. It may be the first voter of that quorum, formatted as before.
         self.is_only_voter() && !self.is_new_voter()
+    }
+
+    pub(super) fn other_voters(&self) -> Vec<ReplicaKey> {
+        self.voters().iter().map(ReplicaKey::from).filter(|voter| voter.id != self.id()).collect()
     }
 
     pub(super) fn is_only_voter(&self) -> bool {

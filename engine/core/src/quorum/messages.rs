@@ -178,6 +178,17 @@ pub enum FetchReply {
     Snapshot(SnapshotBytes),
 }
 
+impl FetchReply {
+    /// The bytes of records, or of a snapshot.
+    pub(super) fn len(&self) -> usize {
+        match self {
+            FetchReply::Log(FetchAnswer::Records { bytes, .. }) => bytes.len(),
+            FetchReply::Log(_) => 0,
+            FetchReply::Snapshot(part) => part.bytes.len(),
+        }
+    }
+}
+
 /// The answer to a request of the type `R`. What it promises is durable.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]

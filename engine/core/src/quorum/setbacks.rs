@@ -1,52 +1,57 @@
-//! What a node remembers of its leaderships that could not commit. No I/O.
+//! The back-off of a node whose leaderships do not commit. No I/O.
 //!
-//! A node whose links work one way can win elections, but too few voters can fetch from it. Two such nodes
-//! would lead in turn for ever, and keep the timers of the sound ones from ending. So such a node leaves out
-//! a few campaigns, unless it hears of a commit.
+//! If the disks or links of all voters are slow, the next leader is no better. So each such leadership in a
+//! row has twice the time of the one before. But the fault may also be in this node, such as a link that works
+//! one way. So it also leaves out more and more campaigns.
 
+use crate::sync::backoff::Backoff;
 use crate::values::ids::Offset;
-use std::time::Duration;
 
-/// Fewer leaderships in a row without a commit can be bad luck.
-const LEADERSHIPS_WITHOUT_COMMIT: u32 = 3;
-/// Meanwhile, a rival fails its check, and the timers of its followers end.
-const CAMPAIGNS_LEFT_OUT: u32 = 5;
+/// With Kafka's timers, that is about three minutes.
+const PATIENCE_MAX: u32 = 64;
+/// The node campaigns at least once in this many turns.
+const TURNS_MAX: u32 = 8;
 
 #[derive(Default)]
 pub(super) struct Setbacks {
-    /// How long this node had waited when it stepped down because of a disk; see `quorum_check.rs`.
-    pub(super) waited_for_disk: Option<Duration>,
-    /// The two counts hold while the high watermark stays here.
+    /// It counts a leadership from its begin.
+    leaderships: Backoff,
+    /// At the last campaign or check. Between two leaderships, each commit is progress.
     high_watermark: Offset,
-    leaderships: u32,
-    campaigns_to_leave_out: u32,
+    turns: u32,
 }
 
 impl Setbacks {
-    pub(super) fn begin_leadership(&mut self, high_watermark: Offset) {
-        self.forget_after_commit(high_watermark);
-        self.leaderships += 1;
-        if self.leaderships >= LEADERSHIPS_WITHOUT_COMMIT {
-            self.let_others_campaign(high_watermark);
-        }
-    }
-
-    pub(super) fn let_others_campaign(&mut self, high_watermark: Offset) {
-        self.forget_after_commit(high_watermark);
-        self.campaigns_to_leave_out = CAMPAIGNS_LEFT_OUT;
-    }
-
     /// True if the node leaves this campaign out.
-    pub(super) fn leave_out_campaign(&mut self, high_watermark: Offset) -> bool {
-        self.forget_after_commit(high_watermark);
-        let leaves_out = self.campaigns_to_leave_out > 0;
-        self.campaigns_to_leave_out -= u32::from(leaves_out);
-        leaves_out
+    pub(super) fn leaves_out_campaign(&mut self, high_watermark: Offset) -> bool {
+        if std::mem::replace(&mut self.high_watermark, high_watermark) != high_watermark {
+            self.leaderships.reset();
+        }
+        self.turns += 1;
+        self.turns < TURNS_MAX.min(self.patience() / 2)
     }
 
-    fn forget_after_commit(&mut self, high_watermark: Offset) {
-        if std::mem::replace(&mut self.high_watermark, high_watermark) != high_watermark {
-            (self.leaderships, self.campaigns_to_leave_out) = (0, 0);
+    /// The election has taken so many periods of a check. The first commit needs about as many slow writes, and
+    /// each further election would cost that time again. So the back-off begins there.
+    pub(super) fn begin_leadership(&mut self, periods: u32) {
+        self.turns = 0;
+        self.leaderships.fail();
+        while self.patience() < PATIENCE_MAX.min(periods.saturating_mul(2)) {
+            self.leaderships.fail();
         }
+    }
+
+    /// A slow commit is no progress, because the next one needs as much time.
+    pub(super) fn note_check(&mut self, high_watermark: Offset, has_quick_commit: bool) {
+        self.high_watermark = high_watermark;
+        if has_quick_commit {
+            self.leaderships.reset();
+            self.leaderships.fail();
+        }
+    }
+
+    /// The factor for the time that the newest leadership gets.
+    pub(super) fn patience(&self) -> u32 {
+        self.leaderships.factor(2 * PATIENCE_MAX).div_ceil(2)
     }
 }

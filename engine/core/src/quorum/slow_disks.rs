@@ -10,9 +10,9 @@ use std::time::Duration;
 /// A faster write is never slow, whatever the timers are. Kafka's timers allow an election with such writes.
 pub(super) const SLOW_WRITE: Duration = Duration::from_millis(500);
 /// One after the other: the candidate's vote, the other votes, the leadership, and its epoch.
-pub(super) const WRITES_OF_ELECTION: u32 = 4;
-/// The limit of each wait that grows with the time of a write.
-pub(super) const WAIT_MAX: Duration = Duration::from_secs(300);
+const WRITES_OF_ELECTION: u32 = 4;
+/// No election gets more time.
+const WAIT_MAX: Duration = Duration::from_secs(300);
 
 impl Member {
     /// The time of a slow write, while this node is busy with it or with the next one.
@@ -22,14 +22,12 @@ impl Member {
         Some(writes.running()?.max(last)).filter(|write| *write >= SLOW_WRITE)
     }
 
-    /// The time of a write, if the last two were slow. A disk that has hung once is not slow.
-    pub(super) fn slow_disk(&self) -> Option<Duration> {
-        self.metrics().writes.last_two().into_iter().min().filter(|write| *write >= SLOW_WRITE)
-    }
-
     /// The time of a slow write, while an election with such writes may still be running.
     pub(super) fn slow_election(&self) -> Option<Duration> {
-        let (write, election) = (self.slow_disk()?, self.election());
+        // A disk that has hung once is not slow.
+        let write =
+            self.metrics().writes.last_two().into_iter().min().filter(|write| *write >= SLOW_WRITE)?;
+        let election = self.election();
         let is_undecided = election.leader.is_none() && self.log().position().epoch < election.epoch;
 
         // The write may have had one sync. Those of an election have two.

@@ -115,6 +115,10 @@ impl Member {
             let is_ready = !has_leader && self.slow_write().is_none();
             Ok(is_ready && self.may_vote_for(&request)? && !request.position.is_behind(self.log().position()))
         });
+        if result == Ok(true) {
+            let now = self.log().rt().monotonic();
+            self.inner.contact.lock().pre_voted = Some((request.candidate.id, election.epoch, now));
+        }
         self.answer_with(request, election, result)
     }
 

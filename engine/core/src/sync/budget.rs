@@ -69,11 +69,21 @@ impl Budget {
 
     /// Takes `bytes` if they are free and no other caller waits.
     pub(crate) fn try_take(self: &Arc<Budget>, bytes: usize) -> Option<Share> {
+        self.take_if(bytes, |state| self.fits(state, bytes))
+    }
+
+    /// Takes `bytes` if anything is free and no other caller waits. So one share may exceed the limit.
+    #[cfg(feature = "loader")]
+    pub(crate) fn try_take_beyond(self: &Arc<Budget>, bytes: usize) -> Option<Share> {
+        self.take_if(bytes, |state| state.used < self.limit)
+    }
+
+    fn take_if(self: &Arc<Budget>, bytes: usize, fits: impl FnOnce(&State) -> bool) -> Option<Share> {
         let mut state = self.state.lock();
         if state.is_closed {
             return Some(Share { budget: Arc::clone(self), bytes: 0 });
         }
-        if !state.waiting.is_empty() || !self.fits(&state, bytes) {
+        if !state.waiting.is_empty() || !fits(&state) {
             return None;
         }
         state.used += bytes;

@@ -3,6 +3,8 @@
 //! Any thread runs this code, and each type takes only its own lock. Under `--cfg loom`, unit tests get the locks and atomics of
 //! loom, which tries every order of the threads (`loom_models`).
 
+#[cfg(feature = "loader")]
+pub(crate) mod backoff;
 pub(crate) mod blocking;
 pub(crate) mod budget;
 pub(crate) mod channel;

@@ -105,7 +105,8 @@ pub struct LogConfig {
     /// Memory for recent batches, from which reads are answered, in bytes. A watched group above this size is slower.
     pub tail_cache_bytes_max: usize,
     /// Most bytes that wait for the disk. Above it, `append_*` fail with `QueueFull`, and
-    /// [`reserve`](crate::MetadataLog::reserve) waits.
+    /// [`reserve`](crate::MetadataLog::reserve) waits. One append of a `Leadership` may exceed it, and its `room` waits
+    /// while half as many bytes are not committed.
     pub queue_bytes_max: usize,
     /// While this many of its records are not committed, a `Leadership` refuses appends, and its `room`
     /// waits. One append may exceed it. The default, ten million, is more than the default queue holds.

@@ -174,10 +174,15 @@ on_every_backend! {
         let [one, two, _] = voters(place);
         drop(place.run(lead(&one, &[&two])));
 
-        let won = Vec::from_iter((0..8).filter(|_| place.run(campaign(&one, &[&two])).is_some()));
-        assert_eq!(won, [0, 1, 2]);
+        let won = Vec::from_iter((0..25).filter(|_| place.run(campaign(&one, &[&two])).is_some()));
+        assert_eq!(won, [0, 1, 2, 4, 8, 16, 24]);
+        assert!(place.run(campaign(&one, &[&two])).is_none());
+        assert!(matches!(one.obstacle(), Some(QuorumError::OthersFirst)));
 
-        drop(place.run(lead(&one, &[&two])));
+        // A commit of any leader ends the back-off.
+        let leadership = (0..8).find_map(|_| place.run(campaign(&one, &[&two]))).unwrap();
+        place.run(while_fetching(&one, &[&two], leadership.activate())).unwrap();
+        drop(leadership);
         assert!(place.run(campaign(&one, &[&two])).is_some());
     }
 

@@ -18,7 +18,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::task::{Context, Wake, Waker};
 
 on_every_backend! {
-    fn a_commit_needs_a_majority_and_an_observer_does_not_count(place: &Place) {
+    fn a_commit_needs_a_majority_and_an_observer_gets_only_committed_records(place: &Place) {
         let [one, two, three, _] = voters(place);
         let broker = broker(place);
         place.run(async {
@@ -26,11 +26,14 @@ on_every_backend! {
             let commit = leadership.append([topic("a")]).unwrap();
 
             catch_up(&one, &two).await;
-            catch_up(&one, &broker).await;
+            fetch_in_turn(&one, &[&broker]).await;
             assert!(commit.committed().now_or_never().is_none());
-            assert!(leadership.replicas().iter().any(|one| (one.key, one.end) == (broker.key(), queued_end(&leadership))));
+            assert_eq!(broker.ends().end, one.ends().high_watermark);
+            let seen = leadership.replicas().into_iter().find(|one| one.key == broker.key()).unwrap();
+            assert_eq!((seen.end, seen.last_caught_up_ms), (broker.ends().end, seen.last_fetch_ms));
 
             assert_eq!(join(commit.committed(), catch_up(&one, &three)).await.0.unwrap(), queued_end(&leadership));
+            catch_up(&one, &broker).await;
             assert_eq!(topics(&three).await, ["a"]);
             assert!(matches!(refusal(broker.lead_alone().await), QuorumError::NotAVoter { .. }));
         });

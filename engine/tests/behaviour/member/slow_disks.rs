@@ -142,8 +142,9 @@ fn a_leader_steps_down_if_its_majority_fetches_but_stores_nothing() {
         }
         check().await.unwrap();
         assert!(matches!(refusal(check().await), QuorumError::MajorityCannotStore { .. }));
-        assert!(campaign(&one, &[&two]).await.is_none());
-        assert!(matches!(one.obstacle(), Some(QuorumError::OthersFirst)));
+
+        // It may be the only node that can be elected.
+        assert!(campaign(&one, &[&two]).await.is_some());
     });
 }
 
@@ -187,25 +188,5 @@ fn a_node_takes_no_part_in_an_election_during_a_slow_write_but_at_once_after_it(
         quorum.delay(0, Delay::default());
         one.unchecked_log().flush().await.unwrap();
         assert!(campaign(one, &[two]).await.is_some());
-    });
-}
-
-#[test]
-fn an_election_that_has_waited_for_the_network_is_no_excuse_for_a_hung_disk() {
-    let quorum = Running::new(1, 3);
-    let (one, two) = (&quorum.nodes[0], &quorum.nodes[1]);
-    quorum.place.run(async {
-        drop(lead(one, &[two]).await);
-        let late = one.campaign(async |request| {
-            quorum.sleep(100_000).await;
-            granted(request)
-        });
-        quorum.delay(0, Delay { name: ".log", ..HANGS });
-        let leadership = late.await.unwrap().unwrap();
-
-        quorum.sleep(100).await;
-        leadership.check_quorum().unwrap();
-        quorum.sleep(3000).await;
-        assert!(matches!(refusal(leadership.check_quorum()), QuorumError::LeaderCannotStore { .. }));
     });
 }

@@ -54,7 +54,12 @@ on_every_backend! {
 
             let commit = leadership.append([topic("a")]).unwrap();
             for other in [&three, &two_with_new_disk] {
-                catch_up(&one, other).await;
+                fetch_in_turn(&one, &[other]).await;
+
+                // It claims to have the records that wait.
+                let wanted = Wanted::Records { position: one.unchecked_log().position(), high_watermark: Offset::ZERO };
+                let request = FetchRequest { wanted, ..other.follower().request().unwrap() };
+                assert!(one.answer_fetch(request, async {}).await.unwrap().result.is_ok());
                 assert!(commit.committed().now_or_never().is_none() && !other.is_voter());
             }
             catch_up(&one, &two).await;

@@ -6,15 +6,15 @@ use crate::node::Timers;
 use crate::quorum::error::QuorumError;
 use crate::quorum::member::Member;
 use crate::quorum::messages::{Request, Response};
-use crate::sync::Mutex;
+use crate::sync::backoff::Backoff;
+use crate::sync::turn::let_others_run;
+use crate::sync::{AtomicBool, Mutex, Ordering};
 use crate::values::error::ErrorKind;
-use crate::values::ids::NodeId;
 use crate::values::target::target;
 use futures_util::future::{FutureExt, try_join};
 use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::fmt::Display;
-use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -35,6 +35,8 @@ pub(super) struct Context<C> {
     calls: Mutex<C>,
     /// The peers whose last request has failed.
     silent: Mutex<BTreeSet<Peer>>,
+    /// The fetches set it, and the timer reads it after each of their steps.
+    pub(super) has_heard_leader: AtomicBool,
 }
 
 impl<SendFn, SleepFn, Sent, Slept, E> Calls for (SendFn, SleepFn)
@@ -65,12 +67,32 @@ impl<C: Calls> Context<C> {
             timers: member.inner.timers,
             calls: Mutex::new(calls),
             silent: Mutex::default(),
+            has_heard_leader: AtomicBool::new(false),
         }
     }
 
     pub(super) async fn sleep(&self, time: Duration) {
         let slept = self.calls.lock().sleep(time);
         slept.await;
+    }
+
+    pub(super) fn restart_timer(&self) {
+        self.has_heard_leader.store(true, Ordering::Relaxed);
+    }
+
+    /// The pause after a failure.
+    pub(super) async fn pause(&self, backoff: &mut Backoff, max: Duration) {
+        // The calls of the program may always be ready at once.
+        let_others_run().await;
+        self.sleep(backoff.pause(self.timers.retry_backoff, max)).await;
+    }
+
+    pub(super) fn now(&self) -> Duration {
+        self.member.log().rt().monotonic()
+    }
+
+    pub(super) fn time_since(&self, earlier: Duration) -> Duration {
+        self.now().saturating_sub(earlier)
     }
 
     pub(super) fn timeout<T>(
@@ -106,9 +128,18 @@ impl<C: Calls> Context<C> {
         None
     }
 
-    /// It waits for at most `limit`, or the request timeout.
-    pub(super) async fn ask_voter(&self, id: NodeId, request: Request, limit: Duration) -> Option<Response> {
-        self.ask(&self.member.voter_peer(id)?, request, limit.min(self.timers.request_timeout)).await
+    /// Repeats the request after each failure, for at most `limit`.
+    pub(super) async fn insist(&self, to: &Peer, request: Request, limit: Duration) -> Option<Response> {
+        let mut backoff = Backoff::default();
+        let attempts = async {
+            loop {
+                match self.ask(to, request.clone(), limit.min(self.timers.request_timeout)).await {
+                    Some(response) => return response,
+                    None => self.pause(&mut backoff, self.timers.fetch_wait()).await,
+                }
+            }
+        };
+        self.timeout(limit, attempts).await
     }
 
     /// Notes the error as the obstacle of the node, unless it ends the loop.
@@ -147,9 +178,4 @@ pub(super) fn first_of<T>(
     other: impl Future<Output = T>,
 ) -> impl Future<Output = T> {
     try_join(one.map(Err::<Infallible, T>), other.map(Err::<Infallible, T>)).map(|Err(first)| first)
-}
-
-/// Does the work and never ends, so that it only runs beside the other future of [`first_of`].
-pub(super) fn then_pending<T>(work: impl Future) -> impl Future<Output = T> {
-    work.then(|_| pending())
 }

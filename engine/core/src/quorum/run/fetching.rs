@@ -1,144 +1,171 @@
 //! The fetches of a node that does not lead, and its search for the leader.
 //!
-//! It stays with the peer that serves it. Otherwise it asks the leader and one of the others in turn, because
-//! each node names the leader that it knows.
-//!
-//! The leader must hear of this node also during a slow write. So the fetches continue meanwhile, and their
-//! answers are dropped. The write is never cancelled, because that could discard a snapshot.
+//! It stays with the peer that serves it. Otherwise it *probes* all peers. A probe is a fetch in epoch 0. Each
+//! node refuses it with a small answer that names the leader, also Kafka. The node also probes during a long
+//! transfer or a slow write, so that it and its leader each know that the other is alive.
 
 use super::context::{Calls, Context, first_of};
 use super::peers::Peer;
 use crate::error::EngineError;
+use crate::log::fetch::FetchAnswer;
+use crate::node::link::{FETCH_BYTES, Link};
 use crate::quorum::follower::Follower;
-use crate::quorum::member::Member;
-use crate::quorum::messages::{Answer, FetchReply, FetchRequest, Request, Response};
+use crate::quorum::messages::{Answer, FetchReply, FetchRequest, Request, Response, Wanted};
+use crate::sync::backoff::Backoff;
 use crate::sync::turn::let_others_run;
-use crate::values::election::Election;
-use crate::values::ids::{Endpoint, Leader};
-use futures_util::future::{BoxFuture, FutureExt};
+use crate::values::ids::{Epoch, Leader, Offset};
+use crate::values::position::EpochEnd;
+use futures_util::future::{FutureExt, select_all};
+use std::future::pending;
 use std::time::Duration;
 
-pub(super) struct Fetcher {
-    follower: Follower,
-    /// It owns the real follower until an answer is stored. A spare one makes the requests meanwhile.
-    applying: Option<BoxFuture<'static, (Follower, Result<bool, EngineError>)>>,
-    /// The last fetch was served, in this election and by this peer.
-    served: Option<(Election, Peer)>,
-    /// The last fetch went to this leader.
-    asked: Option<Leader>,
-    /// The last addresses of a leader that a refusal has named.
-    told: Option<(Leader, Vec<Endpoint>)>,
-    /// Counts the requests to the others.
-    searches: usize,
+/// Fetches until the loop must end.
+pub(super) async fn follow(context: &Context<impl Calls>) -> EngineError {
+    let member = &context.member;
+    let (mut follower, mut link) = (member.follower(), Link::new(member.is_voter(), &context.timers));
+    loop {
+        // A transfer ends with its leader, so nothing is lost if a new election cancels a write.
+        let changed = member.election_changed(member.election()).map(|changed| changed.map(drop));
+        if let Err(error) = first_of(changed, fetch_always(context, &mut follower, &mut link)).await {
+            return error;
+        }
+    }
 }
 
-impl Fetcher {
-    pub(super) fn new(member: &Member) -> Fetcher {
-        // Not all observers begin with the same peer.
-        let searches = member.log().rt().random() as usize;
-        Fetcher {
-            follower: member.follower(),
-            applying: None,
-            served: None,
-            asked: None,
-            told: None,
-            searches,
+async fn fetch_always(
+    context: &Context<impl Calls>,
+    follower: &mut Follower,
+    link: &mut Link,
+) -> Result<(), EngineError> {
+    let (mut source, mut backoff) = (context.member.leader_peer(), Backoff::default());
+    loop {
+        // The calls of the program may always be ready at once.
+        let_others_run().await;
+        let peer = match source.take() {
+            Some(peer) => peer,
+            None => find_leader(context).await?.0,
+        };
+
+        let (is_served, bytes) =
+            first_of(fetch(context, follower, link, &peer), keep_contact(context)).await?;
+        if is_served {
+            context.restart_timer();
+            backoff.reset();
+            source = Some(peer);
+        } else {
+            // A node that can store nothing gets at most a few MiB in a second, also of a large batch.
+            let max = context.timers.fetch_wait().mul_f64((bytes as f64 / FETCH_BYTES as f64).max(1.0));
+            context.pause(&mut backoff, max).await;
         }
     }
+}
 
-    /// Fetches until the current leader has served one request.
-    pub(super) async fn until_served(&mut self, context: &Context<impl Calls>) -> Result<(), EngineError> {
-        loop {
-            // The calls of the program may always be ready at once.
-            let_others_run().await;
+/// Returns true if the leader has served the request, and the bytes of the answer.
+async fn fetch(
+    context: &Context<impl Calls>,
+    follower: &mut Follower,
+    link: &mut Link,
+    to: &Peer,
+) -> Result<(bool, usize), EngineError> {
+    // This fails if the campaign beside it has just won, and after a close. Both end the fetches.
+    let Ok(request) = follower.request() else { return pending().await };
+    let (bytes_max, since) = (link.bytes_max(context.member.fetch_limit(request.wanted)), context.now());
 
-            let election = context.member.election();
-            match self.fetch(context, election).await {
-                Ok(true) => return Ok(()),
-                Ok(false) => {}
-                Err(error) => context.tolerate("follow", error)?,
+    let answer = ask(context, to, FetchRequest { bytes_max, ..request }, link.limit()).await;
+    let time = context.time_since(since);
+    let Some(answer) = answer else {
+        link.fail(bytes_max, time);
+        return Ok((false, 0));
+    };
+
+    let bytes = answer.result.as_ref().map_or(0, FetchReply::len);
+    let is_held_back = bytes == 0 && lacks_committed(&answer);
+    let applied = follower.apply(answer).await;
+    match applied {
+        Ok(true) if !is_held_back => link.succeed(bytes, time),
+        Ok(_) => {}
+        Err(_) => link.fail(bytes_max, Duration::ZERO),
+    }
+    Ok((applied.or_else(|error| context.tolerate("follow", error).map(|()| false))?, bytes))
+}
+
+/// A leader that is busy with other observers then sends no records, which says nothing about the link.
+fn lacks_committed(answer: &Answer<FetchRequest, FetchReply>) -> bool {
+    let Ok(FetchReply::Log(FetchAnswer::Records { high_watermark, .. })) = answer.result else {
+        return false;
+    };
+    matches!(answer.request.wanted, Wanted::Records { position, .. } if position.end_offset < high_watermark)
+}
+
+/// Runs beside one fetch and its write. An idle leader answers after one wait.
+async fn keep_contact<T>(context: &Context<impl Calls>) -> Result<T, EngineError> {
+    context.sleep(context.timers.fetch_wait()).await;
+    loop {
+        context.sleep(context.timers.fetch_wait()).await;
+        if find_leader(context).await?.1 {
+            context.restart_timer();
+        }
+        let_others_run().await;
+    }
+}
+
+/// Probes each peer, with a back-off of its own, until one may serve this node. Also returns true if the leader
+/// of this node's epoch has answered.
+async fn find_leader(context: &Context<impl Calls>) -> Result<(Peer, bool), EngineError> {
+    let (member, wait) = (&context.member, context.timers.fetch_wait());
+    let (mut peers, mut backoff) = (member.other_peers(), Backoff::default());
+    while peers.is_empty() {
+        context.pause(&mut backoff, wait).await;
+        peers = member.other_peers();
+    }
+
+    let probe_always = async |to: &Peer| {
+        let (mut follower, mut backoff) = (member.follower(), Backoff::default());
+        while let Ok(request) = follower.request() {
+            if let Some(answer) = ask(context, to, probe(request), context.timers.request_timeout).await {
+                // The answer of a Kafka at a bootstrap address does not name its sender.
+                let leads = answer.leader.is_some_and(|leader| leader == answer.from || answer.from.0 < 0);
+                let sender = Leader { node: answer.from, epoch: answer.epoch };
+                match follower.apply(answer).await {
+                    Ok(_) if leads => {
+                        return Ok((to.clone(), member.election().known_leader() == Some(sender)));
+                    }
+                    Ok(_) => {}
+                    Err(error) => context.tolerate("follow", error)?,
+                }
             }
-            let changed = context.member.election_changed(election);
-            context.timeout(context.timers.retry_backoff, changed).await.transpose()?;
+            if let Some(moved) = member.leader_peer().filter(|leader| !peers.contains(leader)) {
+                return Ok((moved, false));
+            }
+            context.pause(&mut backoff, wait).await;
         }
+        pending().await
+    };
+    select_all(peers.iter().map(|to| Box::pin(probe_always(to)))).await.0
+}
+
+fn probe(request: FetchRequest) -> FetchRequest {
+    let position = EpochEnd { epoch: Epoch::ZERO, end_offset: Offset::ZERO };
+    let wanted = Wanted::Records { position, high_watermark: FetchAnswer::NO_HIGH_WATERMARK };
+    FetchRequest { epoch: Epoch::ZERO, wanted, ..request }
+}
+
+async fn ask(
+    context: &Context<impl Calls>,
+    to: &Peer,
+    request: FetchRequest,
+    limit: Duration,
+) -> Option<Answer<FetchRequest, FetchReply>> {
+    let Response::Fetch(answer, endpoints) = context.ask(to, Request::Fetch(request), limit).await? else {
+        return None;
+    };
+
+    let member = &context.member;
+    if let Some(node) = answer.leader.filter(|_| !endpoints.is_empty())
+        && answer.epoch >= member.election().epoch
+        && member.admit_sender(&answer).is_ok()
+    {
+        member.inner.contact.lock().told = Some((Leader { node, epoch: answer.epoch }, endpoints));
     }
-
-    async fn fetch(
-        &mut self,
-        context: &Context<impl Calls>,
-        election: Election,
-    ) -> Result<bool, EngineError> {
-        // A slow write must advance also if no peer answers.
-        self.finish_applying().now_or_never().transpose()?;
-
-        // This fails if the campaign beside it has just won, and after a close, which the caller notices.
-        let Ok(request) = self.follower.request() else { return Ok(false) };
-        let Some((peer, limit)) = self.choose_peer(context, election) else { return Ok(false) };
-
-        let outdated = async { context.member.election_changed(election).await.ok().and(None) };
-        let response = first_of(context.ask(&peer, Request::Fetch(request), limit), outdated).await;
-        let Some(Response::Fetch(answer, endpoints)) = response else { return Ok(false) };
-
-        if let Some(node) = answer.leader.filter(|_| !endpoints.is_empty()) {
-            context.member.admit_sender(&answer)?;
-            self.told = Some((Leader { node, epoch: answer.epoch }, endpoints));
-        }
-        let is_served = self.apply(context, answer).await?;
-        self.served = is_served.then_some((election, peer));
-        Ok(is_served)
-    }
-
-    async fn apply(
-        &mut self,
-        context: &Context<impl Calls>,
-        answer: Answer<FetchRequest, FetchReply>,
-    ) -> Result<bool, EngineError> {
-        let (member, epoch, is_accepted) = (&context.member, answer.request.epoch, answer.result.is_ok());
-
-        self.applying.get_or_insert_with(|| {
-            let mut follower = std::mem::replace(&mut self.follower, member.follower());
-            Box::pin(async move {
-                let applied = follower.apply(answer).await;
-                (follower, applied)
-            })
-        });
-
-        let applied = context.timeout(context.timers.fetch_timeout / 2, self.finish_applying()).await;
-        applied.unwrap_or(Ok(is_accepted)).map(|is_served| is_served && !member.log().has_passed(epoch))
-    }
-
-    async fn finish_applying(&mut self) -> Result<bool, EngineError> {
-        let Some(applying) = &mut self.applying else { return Ok(false) };
-        let (follower, applied) = applying.await;
-
-        (self.follower, self.applying) = (follower, None);
-        applied
-    }
-
-    /// The receiver of the next fetch, and how long to wait for it.
-    fn choose_peer(&mut self, context: &Context<impl Calls>, election: Election) -> Option<(Peer, Duration)> {
-        let Context { member, timers, .. } = context;
-        let leader = election.known_leader();
-        let asked = std::mem::replace(&mut self.asked, leader);
-        if let Some((_, peer)) = self.served.take().filter(|(served_in, _)| *served_in == election) {
-            return Some((peer, timers.request_timeout));
-        }
-
-        let leader_peer = leader.and_then(|leader| {
-            let told = self.told.as_ref().filter(|(named, _)| *named == leader);
-            member.leader_peer(leader, told.map_or(&[], |(_, endpoints)| endpoints))
-        });
-        let mut others = member.other_peers();
-        others.retain(|peer| Some(peer) != leader_peer.as_ref());
-
-        if others.is_empty() || (leader_peer.is_some() && asked != leader) {
-            return Some((leader_peer?, timers.request_timeout));
-        }
-
-        // A leader that is alive needs the next fetch of its voter soon, also if this peer is silent.
-        let is_needed = leader_peer.is_some() && member.is_voter();
-        let limit = if is_needed { timers.fetch_wait() * 3 / 2 } else { timers.request_timeout };
-        (self.asked, self.searches) = (None, self.searches.wrapping_add(1));
-        Some((others.swap_remove(self.searches % others.len()), limit))
-    }
+    Some(answer)
 }

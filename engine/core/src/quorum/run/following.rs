@@ -1,18 +1,21 @@
 //! The timer and the campaigns of a node that does not lead. Its fetches continue meanwhile.
 //!
-//! The timer begins again when the leader serves a fetch, and when the election of the node changes. A
+//! The timer begins again when the leader serves a fetch or [shows that it is alive](super::fetching), and when the election of the node changes. A
 //! repeated announcement does not count, because the node may be unable to fetch from its sender.
 
 use super::context::{Calls, Context, first_of};
-use super::fetching::Fetcher;
+use super::fetching;
 use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
 use crate::quorum::leadership::Leadership;
-use crate::quorum::messages::{Answer, Request, Response, VoteRequest};
+use crate::quorum::messages::{Request, Response};
+use crate::sync::Ordering;
 use crate::values::election::Election;
 use crate::values::ids::NodeId;
 use futures_util::future::{Either, select};
+use std::future::poll_fn;
 use std::pin::pin;
+use std::task::Poll;
 use std::time::Duration;
 
 /// How long a node waits for a leader after its start.
@@ -34,12 +37,16 @@ pub(super) fn random_timeout(context: &Context<impl Calls>) -> Duration {
 
 pub(super) async fn until_elected(
     context: &Context<impl Calls>,
-    mut fetcher: Fetcher,
     mut timeout: Duration,
 ) -> Result<Leadership, EngineError> {
+    let mut fetches = pin!(fetching::follow(context));
     loop {
-        match select(pin!(fetcher.until_served(context)), pin!(campaigns(context, timeout))).await {
-            Either::Left((served, _)) => served?,
+        let heard = poll_fn(|task| match fetches.as_mut().poll(task) {
+            Poll::Pending if context.has_heard_leader.swap(false, Ordering::Relaxed) => Poll::Ready(Ok(())),
+            polled => polled.map(Err),
+        });
+        match select(heard, pin!(campaigns(context, timeout))).await {
+            Either::Left((heard, _)) => heard?,
             Either::Right((elected, _)) => return elected,
         }
         timeout = context.timers.fetch_timeout;
@@ -57,7 +64,7 @@ async fn campaigns(context: &Context<impl Calls>, mut timeout: Duration) -> Resu
         }
 
         // As in Kafka, the timer of the next campaign begins with this one, and also limits its requests.
-        let (limit, since) = (random_timeout(context), member.log().rt().monotonic());
+        let (limit, since) = (random_timeout(context), context.now());
         let (before, turn) = (member.election(), member.inner.news.view().turn);
 
         // Boxed, because this future is built again after each fetch.
@@ -70,7 +77,7 @@ async fn campaigns(context: &Context<impl Calls>, mut timeout: Duration) -> Resu
         let after = member.election();
         let is_candidate = after.leader.is_none() && after.vote.is_some_and(|vote| vote.id == member.id());
         timeout = if after == before || is_candidate {
-            limit.saturating_sub(member.log().rt().monotonic().saturating_sub(since))
+            limit.saturating_sub(context.time_since(since))
         } else {
             timeout_in(context, after)
         };
@@ -85,15 +92,22 @@ async fn campaign(context: &Context<impl Calls>, limit: Duration) -> Result<Opti
         return Ok(None);
     }
 
-    let elected = member.campaign(|request| ask_for_vote(context, request, limit)).await;
-    elected.or_else(|error| context.tolerate_as_leader("campaign", error).map(|()| None))
+    let elected = member.campaign(|request| async move {
+        let voter = member.voter_peer(request.voter.id).ok_or(())?;
+        let response = context.insist(&voter, Request::Vote(request), limit).await;
+        if let Some(Response::Vote(answer)) = response { Ok(answer) } else { Err(()) }
+    });
+    elected.await.or_else(|error| context.tolerate_as_leader("campaign", error).map(|()| None))
 }
 
 async fn wait_for_turn(context: &Context<impl Calls>, mut timeout: Duration) -> Result<(), EngineError> {
     let member = &context.member;
     loop {
         let election = member.election();
-        let turn = first_of(after_silence(context, timeout), after_resignation(context, election));
+        let turn = async move {
+            first_of(after_silence(context, timeout), after_resignation(context, election)).await;
+            after_rival(context, election).await;
+        };
 
         match select(pin!(member.election_changed(election)), pin!(turn)).await {
             Either::Left((changed, _)) => timeout = timeout_in(context, changed?),
@@ -126,17 +140,14 @@ async fn after_resignation(context: &Context<impl Calls>, election: Election) {
     context.sleep(pause).await;
 }
 
-fn timeout_in(context: &Context<impl Calls>, election: Election) -> Duration {
-    if election.leader.is_some() { context.timers.fetch_timeout } else { random_timeout(context) }
+/// A node to which this one has granted a pre-vote gets an election timeout to store and send its own vote.
+async fn after_rival(context: &Context<impl Calls>, election: Election) {
+    let pre_voted = context.member.inner.contact.lock().pre_voted;
+    if let Some((_, _, at)) = pre_voted.filter(|(_, epoch, _)| *epoch == election.epoch) {
+        context.sleep(context.timers.election_timeout.saturating_sub(context.time_since(at))).await;
+    }
 }
 
-async fn ask_for_vote(
-    context: &Context<impl Calls>,
-    request: VoteRequest,
-    limit: Duration,
-) -> Result<Answer<VoteRequest, bool>, ()> {
-    match context.ask_voter(request.voter.id, Request::Vote(request), limit).await {
-        Some(Response::Vote(answer)) => Ok(answer),
-        _ => Err(()),
-    }
+fn timeout_in(context: &Context<impl Calls>, election: Election) -> Duration {
+    if election.leader.is_some() { context.timers.fetch_timeout } else { random_timeout(context) }
 }

@@ -4,13 +4,13 @@ use super::context::{Calls, Context, first_of};
 use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
 use crate::quorum::leadership::Leadership;
-use crate::quorum::messages::{BeginEpochRequest, EndEpochRequest, Refusal, Request, Response};
+use crate::quorum::member::Member;
+use crate::quorum::messages::{EndEpochRequest, Refusal, Request, Response};
+use crate::values::election::ReplicaKey;
 use crate::values::error::ErrorKind;
 use futures_util::future::{Either, join, join_all, select};
 use std::pin::pin;
-use std::time::Duration;
 
-/// As in Kafka, a check comes after one and a half fetch timeouts.
 const ANNOUNCEMENTS_PER_CHECK: u32 = 3;
 
 /// Ends a leadership with the loop. The program may still have clones, but nobody would check its majority.
@@ -22,7 +22,8 @@ pub(super) async fn lead(
     leadership: &Leadership,
     stop: impl Future<Output = Result<(), EngineError>>,
 ) -> Option<Result<(), EngineError>> {
-    let duties = first_of(activate_and_wait_for_end(leadership), keep_followers(context, leadership));
+    let timers = first_of(keep_followers(context, leadership), watch_majority(context, leadership));
+    let duties = first_of(activate_and_wait_for_end(leadership), timers);
 
     let reason = match select(pin!(stop), pin!(duties)).await {
         Either::Left((outcome, _)) => {
@@ -45,11 +46,18 @@ pub(super) async fn tell_successors(context: &Context<impl Calls>, request: Opti
     let is_news = |request: &EndEpochRequest| !context.member.log().has_passed(request.leader.epoch);
     let Some(request) = request.filter(is_news) else { return };
 
-    let mut told = Vec::new();
-    for successor in &request.successors {
-        told.push(context.ask_voter(successor.id, Request::EndEpoch(request.clone()), Duration::MAX));
-    }
-    join_all(told).await;
+    // A node that stops must not wait for a voter that is down, so it repeats nothing.
+    let tell =
+        async |to| context.ask(&to, Request::EndEpoch(request.clone()), context.timers.request_timeout).await;
+    let peers = request.successors.iter().filter_map(|successor| context.member.voter_peer(successor.id));
+    join_all(peers.map(tell)).await;
+}
+
+/// The followers of a leader that has restarted would otherwise wait for their timers.
+pub(super) fn resignation_at_start(member: &Member) -> Option<EndEpochRequest> {
+    let leader = member.log().recorded_leader().filter(|leader| leader.node == member.id())?;
+    let request = EndEpochRequest { cluster: member.cluster(), leader, successors: member.other_voters() };
+    member.election().leader.is_none().then_some(request)
 }
 
 /// Returns why the leadership has ended.
@@ -61,20 +69,13 @@ async fn activate_and_wait_for_end(leadership: &Leadership) -> EngineError {
 }
 
 async fn keep_followers(context: &Context<impl Calls>, leadership: &Leadership) -> EngineError {
-    let interval = context.timers.fetch_timeout / 2;
+    let interval = context.timers.check_period() / ANNOUNCEMENTS_PER_CHECK;
     loop {
         let was_handing_over = leadership.is_handing_over();
-        for round in 0..ANNOUNCEMENTS_PER_CHECK {
-            let mut requests = leadership.announcements();
-            if round == 0 {
-                // A wrong address of a voter that fetches would otherwise show only in the next election.
-                requests =
-                    leadership.other_voters().into_iter().map(|to| leadership.announcement(to)).collect();
-            }
-
-            let announcing =
-                join_all(requests.into_iter().map(|request| announce(context, request, interval)));
-            join(announcing, context.sleep(interval)).await;
+        for _ in 0..ANNOUNCEMENTS_PER_CHECK {
+            // Also to a voter that fetches: its wrong address would otherwise show only in the next election.
+            let voters = context.member.other_voters().into_iter();
+            join(join_all(voters.map(|to| announce(context, leadership, to))), context.sleep(interval)).await;
         }
 
         // The program may have dropped its `hand_over`, and cannot get this leadership again.
@@ -87,12 +88,46 @@ async fn keep_followers(context: &Context<impl Calls>, leadership: &Leadership) 
     }
 }
 
-async fn announce(context: &Context<impl Calls>, request: BeginEpochRequest, limit: Duration) {
-    let (member, to) = (&context.member, request.voter.id);
-    let endpoints = member.endpoints_of_leader(request.leader);
-    let response = context.ask_voter(to, Request::BeginEpoch(request, endpoints), limit).await;
-    let Some(Response::BeginEpoch(answer)) = response else { return };
+/// As in Kafka, the time of a check counts from the last fetch of a majority. The checks would take up to twice
+/// as long.
+async fn watch_majority(context: &Context<impl Calls>, leadership: &Leadership) -> EngineError {
+    let (period, since) = (context.timers.check_period(), context.now());
+    loop {
+        let now = context.now();
+        let silence = match leadership.term().with_replicas(|all, voters| all.majority_heard_at(voters, now))
+        {
+            Ok(heard_at) => now.saturating_sub(heard_at.unwrap_or(since)),
+            Err(ended) => return ended,
+        };
 
+        let limit = period * context.member.inner.setbacks.lock().patience();
+        if silence >= limit {
+            return leadership.step_down(QuorumError::NoMajority { epoch: leadership.epoch() });
+        }
+        context.sleep(period.min(limit - silence)).await;
+    }
+}
+
+async fn announce(context: &Context<impl Calls>, leadership: &Leadership, voter: ReplicaKey) {
+    let (member, to, limit) = (&context.member, voter.id, context.timers.fetch_timeout / 2);
+    let Some(peer) = member.voter_peer(to) else { return };
+    let request = leadership.announcement(voter);
+    let endpoints = member.endpoints_of_leader(request.leader);
+    let answer = match context.insist(&peer, Request::BeginEpoch(request, endpoints), limit).await {
+        Some(Response::BeginEpoch(answer)) => Some(answer),
+        _ => None,
+    };
+
+    let is_answered = answer.as_ref().is_some_and(|answer| answer.result.is_ok());
+    let is_wrong = leadership.term().with_replicas(|all, _| all.note_announcement(voter, is_answered));
+    if let Ok(true) = is_wrong {
+        member.warn_once(format!(
+            "{peer} fetches, but does not answer at that address, so the next election can fail; check its \
+             listener and the network, or correct the address with `update_voter` or in the static voters"
+        ));
+    }
+
+    let Some(answer) = answer else { return };
     if let Err(Refusal::OtherVoter | Refusal::InvalidRequest) = answer.result {
         member.warn_once(format!(
             "the node at the address of voter {to} has another id, directory, or quorum; check that address, \

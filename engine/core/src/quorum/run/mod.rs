@@ -15,10 +15,10 @@ use super::error::QuorumError;
 use super::member::Member;
 use super::messages::{Refusal, Request, Response};
 use crate::error::EngineError;
-use context::{Calls, Context, first_of, then_pending};
-use fetching::Fetcher;
+use context::{Calls, Context, first_of};
 use futures_util::future::{Either, FutureExt, maybe_done};
 use std::fmt::Display;
+use std::future::pending;
 use std::pin::{Pin, pin};
 use std::time::Duration;
 
@@ -29,7 +29,8 @@ impl Member {
     ///
     /// - `send` carries a request to a [`Peer`], and returns its response. It needs no timeout and no retry.
     ///   Several of its futures can run at once, also for one peer. **The loop may drop them at any time**,
-    ///   so never reuse a connection whose response was not read.
+    ///   so never reuse a connection whose response was not read. A small request must not wait behind a large
+    ///   response.
     /// - `sleep` is that of your runtime, such as `tokio::time::sleep`. The times are the
     ///   [`Timers`](crate::node::Timers) of the configuration.
     /// - After `stop`, a leader waits for its last commit, and hands over. Keep answering requests until
@@ -107,14 +108,14 @@ async fn follow_and_lead(
     mut stop: Pin<&mut impl Future<Output = Result<(), EngineError>>>,
 ) -> Result<(), EngineError> {
     let mut timeout = following::first_timeout(context);
-    let mut resignation = None;
+    let mut resignation = leading::resignation_at_start(&context.member);
 
     loop {
         // The next leader needs the fetches of this node, so it does not wait for its successors first.
         let leadership = {
             let mut telling = pin!(maybe_done(leading::tell_successors(context, resignation)));
-            let following = following::until_elected(context, Fetcher::new(&context.member), timeout);
-            let following = first_of(then_pending(telling.as_mut()), following);
+            let following = following::until_elected(context, timeout);
+            let following = first_of(telling.as_mut().then(|()| pending()), following);
 
             match first_of(stop.as_mut().map(Either::Left), following.map(Either::Right)).await {
                 Either::Left(outcome) => {

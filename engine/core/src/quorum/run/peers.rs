@@ -23,19 +23,21 @@ impl Member {
         self.peer(id, &self.endpoints_of_voter(id))
     }
 
-    /// `told` is what another node has named as the addresses of this leader.
-    pub(super) fn leader_peer(&self, leader: Leader, told: &[Endpoint]) -> Option<Peer> {
+    pub(super) fn leader_peer(&self) -> Option<Peer> {
+        let leader = self.election().known_leader()?;
+
         // Each node of a static quorum may have its own names for the others.
         let stored = self.voter_peer(leader.node);
         if stored.is_some() && self.kraft_version() == 0 {
             return stored;
         }
 
-        let announced = self.announced_endpoints(leader);
-        self.peer(leader.node, announced.as_deref().unwrap_or(told)).or(stored)
+        let told = self.inner.contact.lock().told.clone().filter(|(named, _)| *named == leader);
+        let endpoints = self.announced_endpoints(leader).or(told.map(|(_, endpoints)| endpoints));
+        self.peer(leader.node, &endpoints.unwrap_or_default()).or(stored)
     }
 
-    /// The nodes that may know the leader: the other voters, and the bootstrap servers.
+    /// The other voters, the bootstrap servers, and the leader.
     pub(super) fn other_peers(&self) -> Vec<Peer> {
         let voters = self.voters();
         let mut peers: Vec<Peer> =
@@ -46,6 +48,7 @@ impl Member {
                 peers.push(Peer { id: None, address: address.clone() });
             }
         }
+        peers.extend(self.leader_peer().filter(|leader| !peers.contains(leader)));
         peers.retain(|peer| peer.id != Some(self.id()));
         peers
     }

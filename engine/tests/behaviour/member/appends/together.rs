@@ -99,7 +99,7 @@ fn a_shared_batch_has_at_most_64_kib_and_no_append_with_more_than_30_records() {
 #[test]
 fn appends_in_a_shared_batch_keep_their_space_in_the_queue_until_it_is_written() {
     let place = Place::simulated(1, Latency::Between(1_000, 1_000));
-    let (_node, leadership) = only_leader(&place, |options| options.queue_bytes_max = 50_000);
+    let (_node, leadership) = only_leader(&place, |options| options.queue_bytes_max = 40_000);
     let large = config(0, "a", Some(&"x".repeat(20_000)));
     let append = || leadership.append([decode(&large)]);
 

@@ -1,7 +1,9 @@
-//! Members that run their loop with Kafka's timers, on simulated disks that can be slow.
+//! Members that run their loop with Kafka's timers, on simulated disks and links that can be slow.
 
 mod elections;
 mod growth;
+mod links;
+mod outages;
 mod reads;
 mod room;
 mod start;
@@ -12,6 +14,7 @@ use super::nodes::{topic, voter};
 use crate::support::Place;
 use crate::support::wrapped::{Appended, Layer, Step, Written, append_in_steps, with_layer, wrap_lanes};
 use futures_util::future::{Either, join_all, select};
+use kraftlog::FetchAnswer;
 use kraftlog::bytes::Bytes;
 use kraftlog::io::error::Result as IoResult;
 use kraftlog::io::sim::Latency;
@@ -22,6 +25,7 @@ use std::cell::{Cell, RefCell};
 use std::future::pending;
 use std::path::Path;
 use std::pin::pin;
+use std::rc::Rc;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -44,7 +48,18 @@ pub(super) struct Running {
     /// This node sends and gets nothing.
     pub(super) cut_off: Cell<Option<usize>>,
     pub(super) fetches: Cell<u64>,
+    /// Half a round trip.
+    way_ms: Cell<u64>,
+    /// Bytes in a millisecond, which all answers share equally. 0 is no limit.
+    bandwidth: Cell<usize>,
+    /// The sizes of the answers that are on their way, and the highest sum of them.
+    transfers: RefCell<Vec<Rc<usize>>>,
+    bytes_on_way_max: Cell<usize>,
+    /// It sees each request with the indexes of both nodes. After true, the connection is reset.
+    resets: RefCell<Box<Rule>>,
 }
+
+type Rule = dyn FnMut(usize, usize, &Request) -> bool;
 
 struct SlowDisk {
     rt: Arc<dyn Rt>,
@@ -60,8 +75,19 @@ impl Running {
         };
 
         let (nodes, disks) = (1..=voters).map(start).unzip();
-        let (obstacles, cut_off, fetches) = Default::default();
-        Running { place, nodes, disks, obstacles, cut_off, fetches }
+        Running {
+            place,
+            nodes,
+            disks,
+            obstacles: RefCell::default(),
+            cut_off: Cell::new(None),
+            fetches: Cell::new(0),
+            way_ms: Cell::new(1),
+            bandwidth: Cell::new(0),
+            transfers: RefCell::default(),
+            bytes_on_way_max: Cell::new(0),
+            resets: RefCell::new(Box::new(|_, _, _| false)),
+        }
     }
 
     /// The nodes run until the test is done.
@@ -129,17 +155,57 @@ impl Running {
         let to = self.nodes.iter().position(|node| listens(node) && peer.id.is_none_or(|id| id == node.id()));
         let to = to.ok_or("connection refused")?;
 
+        if self.resets.borrow_mut()(from, to, &request) {
+            return Err("connection reset".to_owned());
+        }
+
         self.travel(from, to).await;
         let response = self.nodes[to].answer(request, |time| self.place.rt.sleep(time)).await;
+        self.transfer(response.as_ref().map_or(0, bytes_of)).await;
         self.travel(to, from).await;
         response.map_err(|error| error.to_string())
     }
 
+    async fn transfer(&self, mut left: usize) {
+        let own = Rc::new(left);
+        self.transfers.borrow_mut().push(Rc::clone(&own));
+
+        while left > 0 && self.bandwidth.get() > 0 {
+            let (count, bytes) = {
+                let mut all = self.transfers.borrow_mut();
+                all.retain(|size| Rc::strong_count(size) > 1);
+                (all.len(), all.iter().map(|size| **size).sum())
+            };
+            self.bytes_on_way_max.set(self.bytes_on_way_max.get().max(bytes));
+
+            self.sleep(10).await;
+            left = left.saturating_sub(10 * self.bandwidth.get() / count);
+        }
+        self.transfers.borrow_mut().retain(|size| !Rc::ptr_eq(size, &own));
+    }
+
+    fn reset_if(&self, rule: impl FnMut(usize, usize, &Request) -> bool + 'static) {
+        *self.resets.borrow_mut() = Box::new(rule);
+    }
+
+    fn now_ms(&self) -> u64 {
+        self.place.rt.monotonic().as_millis() as u64
+    }
+
     async fn travel(&self, from: usize, to: usize) {
-        self.sleep(1).await;
+        self.sleep(self.way_ms.get()).await;
         if self.cut_off.get().is_some_and(|at| at == from || at == to) {
             pending().await
         }
+    }
+}
+
+fn bytes_of(response: &Response) -> usize {
+    let Response::Fetch(Answer { result: Ok(reply), .. }, _) = response else { return 0 };
+    match reply {
+        FetchReply::Log(FetchAnswer::Records { bytes, .. }) => bytes.len(),
+        FetchReply::Log(_) => 0,
+        FetchReply::Snapshot(part) => part.bytes.len(),
     }
 }
 

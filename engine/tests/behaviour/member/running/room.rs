@@ -63,15 +63,38 @@ fn clients_that_wait_for_room_are_refused_by_neither_limit() {
 }
 
 #[test]
-fn an_append_that_is_larger_than_the_queue_has_room_after_one_wait() {
+fn an_append_of_any_size_is_accepted_unless_the_queue_is_full() {
     let quorum = limited(2, |options| options.queue_bytes_max = 1000);
     quorum.run(async {
         let (_, leadership) = quorum.settled().await;
-        let _ = append(&leadership, "small", 1).unwrap();
-        assert_eq!(append(&leadership, "large", 100).unwrap_err().kind(), ErrorKind::Retry);
+        let _ = append(&leadership, "small", 15).unwrap();
+        let _ = append(&leadership, "large", 100).unwrap();
+        assert_eq!(append(&leadership, "next", 100).unwrap_err().kind(), ErrorKind::Retry);
 
         leadership.room().await.unwrap();
-        append(&leadership, "large", 100).unwrap().committed().await.unwrap();
+        append(&leadership, "next", 100).unwrap().committed().await.unwrap();
+    });
+}
+
+#[test]
+fn room_waits_for_the_followers_while_half_of_the_bytes_of_the_queue_are_not_committed() {
+    let quorum = limited(2, |options| options.queue_bytes_max = 20_000);
+    quorum.run(async {
+        let (leader, leadership) = quorum.settled().await;
+        quorum.delay(1 - leader, Delay { name: "", sync_ms: 1500 });
+
+        // Each batch has about 100 bytes.
+        let mut appends = 0;
+        while quorum.timeout(100, leadership.room()).await.is_some() {
+            append_own_batch(&leadership, &quorum.nodes[leader], &format!("t{appends}")).await;
+            appends += 1;
+            assert!(appends < 120);
+        }
+        assert!(appends > 80, "{appends}");
+
+        // Only `room` has this limit.
+        let _ = append(&leadership, "more", 1).unwrap();
+        leadership.room().await.unwrap();
     });
 }
 

@@ -25,7 +25,7 @@ impl tracing::Subscriber for Warnings {
     fn exit(&self, _: &span::Id) {}
 }
 
-fn warnings_of(work: impl FnOnce()) -> String {
+pub(super) fn warnings_of(work: impl FnOnce()) -> String {
     // With only one subscriber in the process, the thread of another test could disable an event for all.
     let _second = Dispatch::new(Warnings::default());
 

@@ -1,0 +1,234 @@
+//! Links with a delay and a bandwidth, and requests that fail. All times are simulated.
+
+use super::Running;
+use crate::member::nodes::*;
+use crate::support::Place;
+use kraftlog::codecs::metadata::ConfigRecord;
+use kraftlog::node::NodeConfigBuilder;
+use kraftlog::prelude::*;
+use kraftlog::quorum::Request;
+use std::cell::RefCell;
+use std::rc::Rc;
+use std::sync::atomic::Ordering;
+
+const KIB: usize = 1 << 10;
+const MIB: usize = 1 << 20;
+
+/// Three voters whose batches can have 8 MiB, and which write no snapshot by themselves.
+fn three_voters() -> Running {
+    let mut quorum = Running::new(1, 3);
+    for node in &mut quorum.nodes {
+        *node = restart_with(&quorum.place, node.clone(), |options| {
+            (options.batch_records_max, options.snapshot_every_bytes) = (1000, 1 << 40);
+        });
+    }
+    quorum
+}
+
+/// Adds a broker, which runs from the next `run` on.
+fn add_broker(quorum: &mut Running, change: impl FnOnce(NodeConfigBuilder) -> NodeConfigBuilder) -> Member {
+    let place = quorum.place.another();
+    add_broker_in(quorum, &place, change)
+}
+
+fn add_broker_in(
+    quorum: &mut Running,
+    place: &Place,
+    change: impl FnOnce(NodeConfigBuilder) -> NodeConfigBuilder,
+) -> Member {
+    let id = NodeId(100 + quorum.nodes.len() as i32);
+    let config = NodeConfig::builder(id, place.path()).broker();
+    let config = change((1..=3).fold(config, |config, id| config.voter(NodeId(id), "host", 9093)));
+
+    let broker = formatted(place, FormatRequest::new(config.build().unwrap(), CLUSTER));
+    quorum.nodes.push(broker.clone());
+    broker
+}
+
+/// Commits batches of about this size, and returns their end. With `stays`, a snapshot has them, too.
+async fn commit_batches(leadership: &Leadership, count: usize, bytes: usize, stays: bool) -> Offset {
+    let text = "x".repeat(16 * KIB - 50);
+    let of_broker =
+        ConfigRecord { resource_type: ConfigRecord::BROKER, resource_name: "1", ..Default::default() };
+
+    let mut end = Offset::ZERO;
+    for batch in 0..count {
+        let name = |record| if stays { format!("{batch}-{record}") } else { "same".to_owned() };
+        let names = Vec::from_iter((0..bytes / (16 * KIB)).map(name));
+        let records = names.iter().map(|name| ConfigRecord { name, value: Some(&text), ..of_broker });
+        end = leadership.append(records).unwrap().committed().await.unwrap();
+    }
+    end
+}
+
+/// A quorum with these batches, which are in a snapshot if `is_compacted`.
+fn filled(count: usize, bytes: usize, is_compacted: bool) -> (Running, Offset) {
+    let (quorum, mut end) = (three_voters(), Offset::ZERO);
+    quorum.run(async {
+        end = commit_batches(&quorum.settled().await.1, count, bytes, is_compacted).await;
+        quorum.sleep(1000).await;
+        for node in quorum.nodes.iter().filter(|_| is_compacted) {
+            compact(node).await;
+        }
+    });
+    (quorum, end)
+}
+
+/// Collects the fetches of the first broker, without its probes. Those for which `fails` is true are reset.
+fn watch_broker(quorum: &Running, fails: fn(usize) -> bool) -> Rc<RefCell<Vec<FetchRequest>>> {
+    let seen = Rc::new(RefCell::new(Vec::new()));
+    let noted = Rc::clone(&seen);
+    quorum.reset_if(move |from, _, request| match request {
+        Request::Fetch(request) if from == 3 && request.epoch > Epoch::ZERO => {
+            noted.borrow_mut().push(request.clone());
+            fails(noted.borrow().len())
+        }
+        _ => false,
+    });
+    seen
+}
+
+async fn catches_up(quorum: &Running, node: &Member, end: Offset, ms: u64) {
+    quorum.timeout(ms, node.loader().wait_for(end)).await.expect("it catches up").unwrap();
+}
+
+#[test]
+fn a_snapshot_continues_at_its_position_although_each_third_request_fails() {
+    let (mut quorum, end) = filled(8, 256 * KIB, true);
+    let broker = add_broker(&mut quorum, |config| config.fetch_snapshot_bytes_max(100_000));
+    let seen = watch_broker(&quorum, |number| number % 3 == 0);
+    quorum.run(async {
+        drop(quorum.settled().await);
+        catches_up(&quorum, &broker, end, 5000).await;
+    });
+
+    let position = |request: &FetchRequest| match request.wanted {
+        Wanted::Snapshot { position, .. } => Some((position, request.bytes_max)),
+        Wanted::Records { .. } => None,
+    };
+    let parts = Vec::from_iter(seen.borrow().iter().filter_map(position));
+    assert!(parts.len() > 30 && parts.is_sorted_by_key(|(position, _)| position), "{parts:?}");
+    assert_eq!(parts.iter().map(|(_, bytes_max)| *bytes_max).max(), Some(100_000));
+}
+
+#[test]
+fn a_refusal_of_a_node_that_does_not_lead_keeps_the_transfer() {
+    let (mut quorum, _) = filled(8, 256 * KIB, true);
+    let broker = add_broker(&mut quorum, |config| config);
+    let [one, two, ..] = &quorum.nodes[..] else { unreachable!() };
+    quorum.place.run(async {
+        let _leadership = lead(one, &[two]).await;
+        let mut follower = broker.follower();
+        for _ in 0..3 {
+            follower.apply(ask(one, &follower, 1000).await).await.unwrap();
+        }
+
+        assert!(!follower.apply(ask(two, &follower, 1000).await).await.unwrap());
+        assert!(matches!(follower.request().unwrap().wanted, Wanted::Snapshot { position: 1000, .. }));
+    });
+}
+
+#[test]
+fn a_fetch_grows_on_a_fast_link_and_keeps_to_the_setting() {
+    for (limit, largest) in [(None, 8 * MIB), (Some(2 << 20), 2 * MIB)] {
+        let (mut quorum, end) = filled(16, 256 * KIB, false);
+        let broker = add_broker(&mut quorum, |config| {
+            limit.into_iter().fold(config, |config, bytes| config.fetch_bytes_max(bytes))
+        });
+        let seen = watch_broker(&quorum, |_| false);
+        quorum.run(catches_up(&quorum, &broker, end, 10_000));
+
+        let sizes = Vec::from_iter(seen.borrow().iter().map(|request| request.bytes_max));
+        assert_eq!(sizes[0], MIB);
+        assert!((largest * 9 / 10..=largest).contains(sizes.iter().max().unwrap()), "{sizes:?}");
+    }
+}
+
+#[test]
+fn a_broker_behind_a_slow_link_gets_small_batches_a_large_one_and_a_snapshot() {
+    for (count, bytes, is_compacted) in [(32, 64 * KIB, false), (1, 2 * MIB, false), (8, 256 * KIB, true)] {
+        let (mut quorum, end) = filled(count, bytes, is_compacted);
+        let broker = add_broker(&mut quorum, |config| config);
+        let seen = watch_broker(&quorum, |_| false);
+
+        // The bytes alone need 21 s.
+        quorum.bandwidth.set(100);
+        quorum.run(catches_up(&quorum, &broker, end, if count == 1 { 60_000 } else { 32_000 }));
+        assert!(seen.borrow().iter().any(|request| request.bytes_max <= MIB / 4));
+    }
+}
+
+#[test]
+fn a_batch_that_needs_many_timeouts_on_the_links_to_all_followers_is_committed_without_an_election() {
+    let quorum = three_voters();
+    quorum.run(async {
+        let (_, leadership) = quorum.settled().await;
+        quorum.bandwidth.set(1000);
+
+        quorum.timeout(30_000, commit_batches(&leadership, 1, 6 * MIB, false)).await.unwrap();
+        assert!(quorum.nodes.iter().all(|node| node.election().epoch == leadership.epoch()));
+    });
+}
+
+#[test]
+fn observers_that_catch_up_together_share_a_limit_and_leave_the_voters_their_leader() {
+    for (count, bytes, is_compacted) in [(1, 2 * MIB, false), (8, 256 * KIB, true)] {
+        let (mut quorum, end) = filled(count, bytes, is_compacted);
+        let brokers = Vec::from_iter((0..40).map(|_| add_broker(&mut quorum, |config| config)));
+
+        quorum.bandwidth.set(20_000);
+        quorum.run(async {
+            quorum.commit_within(10).await;
+            let (_, leadership) = quorum.leadership().unwrap();
+            while brokers.iter().any(|broker| broker.ends().durable_end < end) {
+                commit_batches(&leadership, 1, 16 * KIB, false).await;
+                quorum.sleep(500).await;
+            }
+        });
+        assert!(
+            (20 * MIB..34 * MIB).contains(&quorum.bytes_on_way_max.get()),
+            "{:?}",
+            quorum.bytes_on_way_max
+        );
+    }
+}
+
+#[test]
+fn a_broker_with_a_full_disk_asks_rarely_and_catches_up_when_it_has_space() {
+    // The pause grows with a batch that no smaller request avoids.
+    for (count, bytes, fetches_max) in [(32, 64 * KIB, 21), (1, 4 * MIB, 6)] {
+        let mut quorum = three_voters();
+        let (place, faults) = quorum.place.another().faulty();
+        let broker = add_broker_in(&mut quorum, &place, |config| config);
+        let seen = watch_broker(&quorum, |_| false);
+
+        quorum.run(async {
+            let (_, leadership) = quorum.settled().await;
+            faults.full.store(true, Ordering::SeqCst);
+            let end = commit_batches(&leadership, count, bytes, false).await;
+
+            quorum.sleep(10_000).await;
+            seen.take();
+            quorum.sleep(10_000).await;
+            assert!((1..=fetches_max).contains(&seen.take().len()));
+
+            faults.full.store(false, Ordering::SeqCst);
+            catches_up(&quorum, &broker, end, 3000).await;
+        });
+    }
+}
+
+#[test]
+fn a_commit_after_a_commit_takes_one_round_trip() {
+    let quorum = Running::new(1, 3);
+    quorum.way_ms.set(10);
+    quorum.run(async {
+        drop(quorum.settled().await);
+        let since_ms = quorum.now_ms();
+        for _ in 0..20 {
+            quorum.commit_within(1).await;
+            quorum.sleep(1).await;
+        }
+        assert!(quorum.now_ms() - since_ms < 20 * 23);
+    });
+}
