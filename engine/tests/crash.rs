@@ -120,6 +120,18 @@ const QUORUM_EVENTS: &[&str] = &[
     "snapshot received",
     "snapshot removed",
     "snapshot changed",
+    "distant nodes with slow syncs",
+    "broker served",
+    "bandwidth shared",
+    "transfer ended early",
+    "transfer longer than the request timeout",
+    "later part of a snapshot",
+    "request failed",
+    "behind by a snapshot",
+    "behind by a snapshot in many parts",
+    "behind by a large batch",
+    "needed voter behind",
+    "caught up",
 ];
 
 #[test]

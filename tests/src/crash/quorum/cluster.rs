@@ -1,6 +1,7 @@
 //! Machines that take turns, a millisecond each, and the start of their nodes.
 
 use super::delay::Delays;
+use super::links::Links;
 use super::node::{Memory, Node, Task};
 use super::setup::{self, Setup};
 use super::world::{Clock, World};
@@ -10,7 +11,7 @@ use crate::support::wrapped::{with_layer, wrap_lanes};
 use kraftlog::quorum::Member;
 use kraftlog::{EngineError, NodeId, Offset};
 use kraftlog_io::Rt;
-use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
+use kraftlog_io::sim::{FileSystem, Machine, SimDisk};
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::poll_fn;
 use std::path::Path;
@@ -31,8 +32,11 @@ pub(super) struct Cluster {
 impl Cluster {
     pub(super) fn new(mut rng: fastrand::Rng, ticks: Arc<AtomicU64>) -> Cluster {
         let setup = Setup::any(&mut rng);
-        let world = Rc::new(World::new(setup, Clock(ticks)));
+        let world = Rc::new(World::new(setup, Links::any(setup, &mut rng), Clock(ticks)));
         world.event(NodeId(0), setup.name(), format_args!("with {:?}", setup.first_voters()));
+        if setup.is_distant {
+            world.event(NodeId(0), "distant nodes with slow syncs", "");
+        }
 
         let mut cluster = Cluster {
             world,
@@ -100,7 +104,7 @@ impl Cluster {
 
     fn start(&mut self, id: NodeId, disk: SimDisk) {
         let rng = &mut self.rng;
-        let latency = Latency::Between(1, rng.u64(20..300));
+        let latency = self.world.setup.latency(rng);
         let machine = Rc::new(Machine::with_disk(disk, latency, rng.u64(..)));
 
         let (world, weak, own_rng) = (Rc::clone(&self.world), Rc::downgrade(&machine), rng.fork());
@@ -133,7 +137,8 @@ async fn open(
     let rt = wrapped_rt(delays.clone(), Arc::clone(&writes), Arc::clone(&lanes_have_run));
 
     let builder = Member::builder(world.setup.node_config(id)).runtime(rt, backend);
-    let member = builder.log_options(|options| *options = setup::log_config(&mut rng)).start().await?;
+    let config = setup::log_config(&mut rng, world.has_large_segments.get());
+    let member = builder.log_options(|options| *options = config).start().await?;
 
     Ok(Node {
         id,
@@ -188,7 +193,8 @@ fn check_mark(node: &Node) {
     }
 
     let may_have_voted = world.setup.first_voters().contains(node.id);
-    if !is_new && !may_have_voted && node.member.ends().end == Offset::ZERO {
+    let is_broker = world.setup.is_broker(node.id);
+    if !is_new && !may_have_voted && !is_broker && node.member.ends().end == Offset::ZERO {
         world.fail(node.id, "it has never caught up, but is no new voter");
     }
 }

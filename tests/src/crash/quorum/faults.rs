@@ -91,7 +91,7 @@ impl Cluster {
     /// Separates one node from the others, or two of five.
     pub(super) fn split_network(&mut self) {
         let setup = self.world.setup;
-        let first = NodeId(self.rng.i32(0..setup.nodes));
+        let first = self.rng.choice(Vec::from_iter(setup.ids())).expect("there are nodes");
         let mut group = BTreeSet::from([first]);
 
         if setup.nodes == 5 && self.rng.bool() {

@@ -32,7 +32,7 @@ async fn serve_clients(node: &Rc<Node>, leadership: &Leadership) -> Option<()> {
     let only_reads = node.chance(4);
 
     loop {
-        node.pause(24).await;
+        node.pause(if node.world.catch_up.get().is_some() { 96 } else { 24 }).await;
         let clone = leadership.clone();
         if node.chance(3) {
             node.spawn(Task::Lead, async move |node| read(node, &clone).await);
@@ -76,7 +76,17 @@ fn append(node: &Rc<Node>, leadership: &Leadership) -> Option<()> {
     let mut rng = node.rng();
     let count = if rng.u8(..5) == 0 { BATCH_RECORDS_MAX + rng.i32(1..5) } else { rng.i32(1..3) };
     let names: Vec<String> = (0..count).map(|_| format!("{:x}", rng.u64(..))).collect();
+    append_topics(node, leadership, &names)
+}
 
+/// Appends one batch of about this size, if the node leads.
+pub(super) fn append_large(node: &Rc<Node>, bytes: usize) -> Option<()> {
+    let (mut rng, padding) = (node.rng(), "x".repeat(bytes / BATCH_RECORDS_MAX as usize));
+    let names: Vec<String> = (0..BATCH_RECORDS_MAX).map(|_| format!("{:x}{padding}", rng.u64(..))).collect();
+    append_topics(node, &node.member.leadership()?, &names)
+}
+
+fn append_topics(node: &Rc<Node>, leadership: &Leadership, names: &[String]) -> Option<()> {
     let queued = leadership.append(names.iter().map(|name| records::topic(name)));
     let commit = node.allow(&[LeadershipEnded], "an append", queued)?;
 
@@ -102,8 +112,8 @@ fn is_inside_batch(node: &Node, end: Offset) -> bool {
     matches!(read, Some(Ok(batch)) if batch.next > end)
 }
 
-/// Upgrades a static quorum. In a dynamic one, it adds an observer that has fetched, or moves or removes any
-/// node. The engine refuses a change that is not safe now.
+/// Upgrades a static quorum. In a dynamic one, it adds a controller that has fetched, or moves or removes any
+/// controller. The engine refuses a change that is not safe now.
 async fn change_voters(node: &Rc<Node>, leadership: &Leadership) -> Option<()> {
     let mut rng = node.rng();
     let endpoints = vec![setup::endpoint(rng.u16(1..))];
@@ -122,7 +132,7 @@ async fn change_voters(node: &Rc<Node>, leadership: &Leadership) -> Option<()> {
         }
         _ => {
             let mut observers = leadership.replicas();
-            observers.retain(|replica| !replica.is_voter);
+            observers.retain(|replica| !replica.is_voter && !node.world.setup.is_broker(replica.key.id));
 
             let adding = leadership.add_voter(rng.choice(observers)?.key, endpoints);
             ("voter added", node.timeout(VOTER_CHANGE_TIMEOUT, adding).await?)

@@ -1,13 +1,16 @@
-//! Random histories of three or five nodes, each on a machine of its own, in a static or a dynamic quorum.
+//! Random histories of three or five controllers, each on a machine of its own, in a static or a dynamic quorum.
+//! In a third of them, the nodes are *distant*: their links have delay and bandwidth, their syncs are slow,
+//! and one or two brokers follow the quorum.
 //!
 //! A node has only a network, and runs the loop of `kraftlog::quorum`. Beside that, it sometimes campaigns or
 //! applies an answer itself. Each call runs in a task that can be delayed at
 //! every await, by up to half a second, and the node has no lock around its calls.
 //!
 //! - `parts`: the course of a history. `progress`: the part in which only a majority is healed.
+//!   `catch_up`: the part in which a node is behind, on a link that is slow or fails.
 //! - `setup`, `cluster`, `faults`, and `disk_fault`: the machines, and what happens to them.
-//! - `world`, `node`, and `network`: tasks and messages. `running`, `election`, `leader`, `replication`,
-//!   `answers`, `subscriber`, and `snapshots` have the tasks.
+//! - `world`, `node`, `network`, and `links`: tasks and messages. `running`, `election`, `leader`,
+//!   `replication`, `answers`, `subscriber`, and `snapshots` have the tasks.
 //! - `ledger`: the judge, with the list of the invariants. `view`, `writes`, and `records` bring its observations.
 //! - `delay`, `watchdog`: late tasks, and a thread that is blocked.
 //!
@@ -17,10 +20,11 @@
 //!
 //! In these histories, a thread that blocks for 30 real seconds counts as a deadlock. They have limits. Tasks switch only at awaits; the
 //! loom models of the engine cover threads. A disk call fails only for lack of space, and never during a
-//! start. Messages go by ids, not by addresses. No node loses its disk or is a broker. A node that has lost
+//! start. Messages go by ids, not by addresses. No node loses its disk. A node that has lost
 //! its last snapshot does not start again.
 
 mod answers;
+mod catch_up;
 mod cluster;
 mod delay;
 mod disk_fault;
@@ -28,6 +32,7 @@ mod election;
 mod faults;
 mod leader;
 mod ledger;
+mod links;
 mod network;
 mod node;
 mod parts;

@@ -1,21 +1,26 @@
 //! A network that loses, delays, and repeats requests and answers. It changes none.
+//!
+//! `links.rs` has the time that they need.
 
 use super::answers;
 use super::node::Node;
 use futures_util::task::AtomicWaker;
-use kraftlog::NodeId;
-use kraftlog::quorum::{Request, Response};
+use kraftlog::quorum::{Answer, FetchReply, Request, Response};
+use kraftlog::{FetchAnswer, NodeId};
 use std::cell::Cell;
 use std::future::poll_fn;
 use std::rc::{Rc, Weak};
 use std::task::Poll;
 use std::time::Duration;
 
-/// The network reports a loss before or after the timeout of the loop.
+/// The network reports a loss before or after the timeout of the loop. These times end at the first byte of
+/// an answer, so only the loop can give up a slow transfer.
 const REQUEST_TIMEOUTS: [Duration; 2] = [Duration::from_millis(30), Duration::from_millis(50)];
 
 /// Each fault meets one of this many messages.
 const FAULT_ONE_IN: u64 = 60;
+/// The same for the requests on links that fail for ever.
+const FAILURE_ONE_IN: u8 = 10;
 
 /// Where the sender of a request waits.
 struct Inbox {
@@ -26,6 +31,22 @@ struct Inbox {
 impl Node {
     /// Sends a request, which a new task of the other node handles. Without an answer in time, that task still continues.
     pub(super) async fn ask(&self, to: NodeId, request: Request) -> Option<Response> {
+        let mut rng = self.rng();
+        if !self.world.requests_fail.get() || rng.u8(..FAILURE_ONE_IN) != 0 {
+            return self.exchange(to, request).await;
+        }
+
+        self.event("request failed", format_args!("to node {to}"));
+        if rng.bool() {
+            // The connection is reset just before the end of the answer.
+            self.exchange(to, request).await;
+        } else {
+            self.delays.rt.sleep(REQUEST_TIMEOUTS[rng.usize(..2)]).await;
+        }
+        None
+    }
+
+    async fn exchange(&self, to: NodeId, request: Request) -> Option<Response> {
         let inbox = Rc::new(Inbox { answer: Cell::new(None), waker: AtomicWaker::new() });
         if self.suffers("request repeated", FAULT_ONE_IN) {
             self.send(to, request.clone(), Rc::downgrade(&inbox), true);
@@ -38,7 +59,13 @@ impl Node {
             inbox.waker.register(context.waker());
             inbox.answer.take().map_or(Poll::Pending, Poll::Ready)
         });
-        self.timeout(REQUEST_TIMEOUTS[self.rng().usize(..2)], answer).await
+        let limit = REQUEST_TIMEOUTS[self.rng().usize(..2)] + 2 * self.world.links.delay(self.id, to);
+        let answer = self.timeout(limit, answer).await?;
+
+        if let bytes @ 1.. = payload_bytes(&answer) {
+            self.receive(to, bytes as u64).await?;
+        }
+        Some(answer)
     }
 
     /// Sometimes gives the answer to an earlier request.
@@ -62,11 +89,13 @@ impl Node {
         };
 
         peer.spawn(answers::task_for(&request), async move |peer| {
+            peer.cross_link(from).await;
             if is_late {
                 peer.hold_message().await;
             }
             let Some(answer) = peer.may_drop(answers::answer(peer, request)).await.flatten() else { return };
 
+            peer.cross_link(from).await;
             if peer.suffers("answer late", FAULT_ONE_IN) {
                 peer.hold_message().await;
             }
@@ -88,7 +117,23 @@ impl Node {
         });
     }
 
+    async fn cross_link(&self, other: NodeId) {
+        let delay = self.world.links.delay(self.id, other);
+        if !delay.is_zero() {
+            self.delays.rt.sleep(delay).await;
+        }
+    }
+
     async fn hold_message(&self) {
         self.delays.rt.sleep(self.delays.length(&mut self.rng())).await;
+    }
+}
+
+fn payload_bytes(response: &Response) -> usize {
+    let Response::Fetch(Answer { result: Ok(reply), .. }, _) = response else { return 0 };
+    match reply {
+        FetchReply::Log(FetchAnswer::Records { bytes, .. }) => bytes.len(),
+        FetchReply::Log(_) => 0,
+        FetchReply::Snapshot(part) => part.bytes.len(),
     }
 }

@@ -1,7 +1,8 @@
 //! The parts of a history, and what the nodes must reach in each.
 //!
 //! 1. Faults and delays. Then the calm time begins. In three of five histories, `progress.rs` comes next.
-//! 2. All nodes follow one leader, and deliver a new commit.
+//! 2. All nodes follow one leader, and deliver a new commit. In the other two of five histories,
+//!    `catch_up.rs` comes next, and then this part again.
 //! 3. The leadership does not move, although one follower loses its connection and campaigns.
 //! 4. The clients stop. Each node has all committed records, and so each acknowledged append.
 //! 5. All nodes close, and each call returns.
@@ -46,7 +47,11 @@ impl Cluster {
             return Ok(());
         }
 
-        let leader = self.recover()?;
+        let mut leader = self.recover()?;
+        if !shows_progress {
+            self.show_catch_up()?;
+            leader = self.recover()?;
+        }
         self.keep_leader(leader)?;
         self.compare_nodes()?;
 
@@ -67,7 +72,7 @@ impl Cluster {
         self.wait("start", Cluster::restart_closed, |node| node.is_open() && node.now_ms() >= settled_ms)
     }
 
-    fn recover(&mut self) -> Result<Leader, String> {
+    pub(super) fn recover(&mut self) -> Result<Leader, String> {
         self.join_network();
         self.settle()?;
 
@@ -143,7 +148,7 @@ impl Cluster {
     }
 
     /// Runs until all nodes are done at one moment, and calls `between` after each tick.
-    fn wait(
+    pub(super) fn wait(
         &mut self,
         what: &str,
         between: fn(&mut Cluster),

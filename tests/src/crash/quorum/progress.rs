@@ -2,7 +2,8 @@
 //!
 //! After the random faults, only a majority of voters that are not new is healed. Each other node gets faults
 //! that last: of its disk, of its links in one direction, or both. Within [`PROGRESS_MS`], three appends in a
-//! row must each be committed and loaded by all healed nodes within [`APPEND_MS`].
+//! row must each be committed and loaded by all healed nodes within [`APPEND_MS`]. If the nodes are distant,
+//! one request in ten fails meanwhile, also between the healed ones. The limits are the same.
 //!
 //! - If there is no such majority, the rule for elections needs all voters, and all are healed.
 //! - During a change of the voters, the healed nodes are a majority of the old set and of the new one.
@@ -20,7 +21,7 @@ use kraftlog_io::sim::SimDisk;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-const PROGRESS_MS: u64 = 20_000;
+pub(super) const PROGRESS_MS: u64 = 20_000;
 /// Less than one sync of a slow disk, so that a leader with such a disk is not enough.
 const APPEND_MS: u64 = 500;
 
@@ -34,16 +35,32 @@ impl Cluster {
             _ => {}
         }
 
-        let faulty = if self.rng.u8(..6) == 0 { self.lose_campaigns()? } else { self.break_minority() };
-        self.join_network();
-        self.expect_appends(&faulty)?;
+        let faulty = if self.rng.u8(..6) == 0 { self.lose_campaigns()? } else { self.break_minority(None) };
+        if self.world.setup.is_distant {
+            self.let_requests_fail();
+        }
 
+        self.join_network();
+        let ms = self.expect_appends(&faulty, PROGRESS_MS)?;
+        let event = if ms > PROGRESS_MS / 4 { "late progress" } else { "progress" };
+        self.world.event(NodeId(0), event, format_args!("after {ms} ms"));
+
+        self.end_lasting_faults(faulty);
+        Ok(())
+    }
+
+    pub(super) fn let_requests_fail(&self) {
+        self.world.event(NodeId(0), "requests fail for ever", "");
+        self.world.requests_fail.set(true);
+    }
+
+    pub(super) fn end_lasting_faults(&mut self, faulty: BTreeSet<NodeId>) {
+        self.world.requests_fail.set(false);
         self.world.lost_requests.take();
         self.world.lost_answers.take();
         if !self.world.has_lost_snapshots.get() {
             faulty.into_iter().for_each(|id| self.restart(id, "kill", SimDisk::fork));
         }
-        Ok(())
     }
 
     /// Some or all nodes start again without `quorum-state`.
@@ -97,7 +114,7 @@ impl Cluster {
         self.world.has_clients.set(false);
         self.run_for(3 * TIMEOUT_MS)?;
 
-        let (faulty, setup) = (self.choose_faulty(), self.world.setup);
+        let (faulty, setup) = (self.choose_faulty(None), self.world.setup);
         for id in &faulty {
             self.world.lost_requests.borrow_mut().extend(setup.ids().map(|other| (*id, other)));
         }
@@ -113,14 +130,14 @@ impl Cluster {
     }
 
     /// Returns the faulty nodes.
-    fn break_minority(&mut self) -> BTreeSet<NodeId> {
-        let faulty = self.choose_faulty();
+    pub(super) fn break_minority(&mut self, spared: Option<NodeId>) -> BTreeSet<NodeId> {
+        let faulty = self.choose_faulty(spared);
         faulty.iter().for_each(|id| self.break_for_ever(*id));
         faulty
     }
 
-    /// As many nodes as the others can do without; often with the leader.
-    fn choose_faulty(&mut self) -> BTreeSet<NodeId> {
+    /// As many nodes as the others can do without; often with the leader. Half of the brokers stay sound.
+    fn choose_faulty(&mut self, spared: Option<NodeId>) -> BTreeSet<NodeId> {
         let mut nodes = self.nodes();
         self.rng.shuffle(&mut nodes);
         if self.rng.bool() {
@@ -138,6 +155,10 @@ impl Cluster {
             self.world.event(NodeId(0), "all voters needed", "");
         }
         for node in &nodes {
+            if Some(node.id) == spared || (self.world.setup.is_broker(node.id) && self.rng.bool()) {
+                continue;
+            }
+
             faulty.insert(node.id);
             if !can_do_without(&faulty) {
                 faulty.remove(&node.id);
@@ -195,20 +216,17 @@ impl Cluster {
         lost.borrow_mut().extend(links);
     }
 
-    fn expect_appends(&self, faulty: &BTreeSet<NodeId>) -> Result<(), String> {
+    /// Returns the milliseconds until the third append in a row.
+    pub(super) fn expect_appends(&self, faulty: &BTreeSet<NodeId>, limit_ms: u64) -> Result<u64, String> {
         let healed_ms = self.world.clock.now_ms();
         let mut in_a_row = 0;
         while in_a_row < 3 {
             in_a_row = if self.appends_in_time(faulty)? { in_a_row + 1 } else { 0 };
-            if self.world.clock.now_ms() > healed_ms + PROGRESS_MS {
-                return Err(format!("no progress in {PROGRESS_MS} ms without {faulty:?}{}", self.describe()));
+            if self.world.clock.now_ms() > healed_ms + limit_ms {
+                return Err(format!("no progress in {limit_ms} ms without {faulty:?}{}", self.describe()));
             }
         }
-
-        let ms = self.world.clock.now_ms() - healed_ms;
-        let event = if ms > PROGRESS_MS / 4 { "late progress" } else { "progress" };
-        self.world.event(NodeId(0), event, format_args!("after {ms} ms"));
-        Ok(())
+        Ok(self.world.clock.now_ms() - healed_ms)
     }
 
     /// True as soon as the healed nodes have an acknowledged append that a client has made after this call.
@@ -235,7 +253,7 @@ impl Cluster {
         Ok(false)
     }
 
-    fn run_for(&self, ms: u64) -> Result<(), String> {
+    pub(super) fn run_for(&self, ms: u64) -> Result<(), String> {
         (0..ms).try_for_each(|_| self.tick())
     }
 }

@@ -17,18 +17,16 @@ pub(super) async fn fetch(node: &Rc<Node>, to: NodeId, mut request: FetchRequest
         node.spawn(Task::Follow, async |node| follow_beside(node, answer).await);
     }
 
-    // Small answers end inside of transactions and snapshots.
-    let mut rng = node.rng();
-    let bytes_max = if matches!(request.wanted, Wanted::Snapshot { .. }) { 6000 } else { 200 << rng.u8(..5) };
-    request.bytes_max = rng.usize(1..bytes_max);
+    request.bytes_max = bytes_max(node, &request);
     if node.chance(2) {
         node.pause(12).await;
     }
 
+    let told = node.world.ledger.borrow().told(node.id);
     let Response::Fetch(answer, endpoints) = node.ask(to, Request::Fetch(request)).await? else {
         return None;
     };
-    node.check(|ledger| ledger.is_told(&answer));
+    node.check(|ledger| ledger.is_told(told, &answer));
     prepare_for(node, &answer);
     if node.chance(12) {
         let answer = answer.clone();
@@ -37,13 +35,32 @@ pub(super) async fn fetch(node: &Rc<Node>, to: NodeId, mut request: FetchRequest
     Some(Response::Fetch(answer, endpoints))
 }
 
+/// Never more than the loop has asked for.
+fn bytes_max(node: &Node, request: &FetchRequest) -> usize {
+    let is_snapshot = matches!(request.wanted, Wanted::Snapshot { .. });
+    if let Some(catch_up) = node.world.catch_up.get() {
+        return catch_up.bytes_max(request.bytes_max, is_snapshot);
+    }
+
+    // Small answers end inside of transactions and snapshots.
+    let mut rng = node.rng();
+    let bytes_max = if is_snapshot { 6000 } else { 200 << rng.u8(..5) };
+    rng.usize(1..bytes_max).min(request.bytes_max)
+}
+
 /// A follower is about to get this answer.
 fn prepare_for(node: &Rc<Node>, answer: &Answer<FetchRequest, FetchReply>) {
     let Ok(reply) = &answer.result else { return };
     node.world.ledger.borrow_mut().hears_leader(node.id, answer.epoch);
     node.memory.served_ms.set(node.now_ms());
 
-    if let FetchReply::Snapshot(_) = reply {
+    if node.world.setup.is_broker(node.id) {
+        node.world.count("broker served");
+    }
+    if let FetchReply::Snapshot(part) = reply {
+        if part.position > 0 {
+            node.world.count("later part of a snapshot");
+        }
         if let excuses @ [_, ..] = excuses(node, answer.from, answer.request.wanted) {
             node.memory.transfer_excuses.set(excuses);
         }

@@ -7,7 +7,7 @@ use kraftlog::format::{FormatRequest, InitialController, QuorumArgument};
 use kraftlog::node::{NodeConfig, Timers};
 use kraftlog::{Endpoint, LogConfig, NodeId};
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_io::sim::{Machine, SimDisk};
+use kraftlog_io::sim::{Latency, Machine, SimDisk};
 use std::num::NonZeroUsize;
 use std::time::Duration;
 
@@ -17,18 +17,23 @@ const FIRST_PORT: u16 = 9093;
 
 /// The election timeout.
 pub(super) const TIMEOUT_MS: u64 = 60;
+pub(super) const REQUEST_TIMEOUT_MS: u64 = 40;
 
 /// An append with more records becomes a transaction.
 pub(super) const BATCH_RECORDS_MAX: i32 = 3;
 
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Setup {
+    /// The controllers, whose ids come first.
     pub(super) nodes: i32,
+    brokers: i32,
+    /// The links have delay and bandwidth, and the syncs are slow.
+    pub(super) is_distant: bool,
     /// At its begin.
     pub(super) is_dynamic: bool,
     /// For that, a static quorum is upgraded first.
     pub(super) changes_voters: bool,
-    /// The other nodes begin as observers.
+    /// The other controllers begin as observers.
     first_voters: i32,
 }
 
@@ -37,8 +42,11 @@ impl Setup {
         let nodes = if rng.u8(..3) == 0 { 5 } else { 3 };
         let is_dynamic = rng.bool();
         let first_voters = if is_dynamic && rng.bool() { rng.i32(1..nodes) } else { nodes };
+        let changes_voters = is_dynamic || rng.bool();
 
-        Setup { nodes, is_dynamic, changes_voters: is_dynamic || rng.bool(), first_voters }
+        let is_distant = rng.u8(..3) == 0;
+        let brokers = if is_distant { rng.i32(1..=2) } else { 0 };
+        Setup { nodes, brokers, is_distant, is_dynamic, changes_voters, first_voters }
     }
 
     /// The name under which such histories are counted.
@@ -52,11 +60,17 @@ impl Setup {
     }
 
     pub(super) fn ids(self) -> impl Iterator<Item = NodeId> {
-        (0..self.nodes).map(NodeId)
+        (0..self.nodes + self.brokers).map(NodeId)
     }
 
+    pub(super) fn is_broker(self, id: NodeId) -> bool {
+        id.0 >= self.nodes
+    }
+
+    /// Another controller.
     pub(super) fn any_other(self, id: NodeId, rng: &mut fastrand::Rng) -> NodeId {
-        NodeId((id.0 + rng.i32(1..self.nodes)) % self.nodes)
+        let distance_min = i32::from(!self.is_broker(id));
+        NodeId((id.0 + rng.i32(distance_min..self.nodes)) % self.nodes)
     }
 
     pub(super) fn first_voters(self) -> Voters {
@@ -65,12 +79,23 @@ impl Setup {
 
     pub(super) fn node_config(self, id: NodeId) -> NodeConfig {
         let builder = NodeConfig::builder(id, NODE_DIR).timers(shorten);
+        let builder = match (self.is_broker(id), self.is_dynamic) {
+            (true, _) => builder.broker(),
+            (false, true) => builder.listener(HOST, FIRST_PORT),
+            (false, false) => builder,
+        };
         let builder = if self.is_dynamic {
-            builder.listener(HOST, FIRST_PORT).bootstrap_server(HOST, FIRST_PORT)
+            builder.bootstrap_server(HOST, FIRST_PORT)
         } else {
-            self.ids().fold(builder, |builder, voter| builder.voter(voter, HOST, FIRST_PORT))
+            self.first_voters().ids().fold(builder, |builder, voter| builder.voter(voter, HOST, FIRST_PORT))
         };
         builder.build().expect("the configuration is valid")
+    }
+
+    /// The times of the calls of a disk, for one run of its node. A sync takes ten times as long.
+    pub(super) fn latency(self, rng: &mut fastrand::Rng) -> Latency {
+        let micros = rng.u64(20..300);
+        if self.is_distant { Latency::Between(micros, 2 * micros) } else { Latency::Between(1, micros) }
     }
 
     pub(super) fn formatted_disk(self, id: NodeId, seed: u64) -> SimDisk {
@@ -83,7 +108,7 @@ impl Setup {
     }
 
     fn quorum_argument(self, id: NodeId) -> QuorumArgument {
-        if !self.is_dynamic {
+        if !self.is_dynamic || self.is_broker(id) {
             return QuorumArgument::None;
         }
         if !self.first_voters().contains(id) {
@@ -105,7 +130,7 @@ fn shorten(timers: &mut Timers) {
     timers.fetch_timeout = Duration::from_millis(100);
     timers.election_timeout = Duration::from_millis(TIMEOUT_MS);
     timers.election_backoff_max = Duration::from_millis(30);
-    timers.request_timeout = Duration::from_millis(40);
+    timers.request_timeout = Duration::from_millis(REQUEST_TIMEOUT_MS);
     timers.retry_backoff = Duration::from_millis(6);
 }
 
@@ -114,11 +139,14 @@ pub(super) fn endpoint(port: u16) -> Endpoint {
 }
 
 /// The options for one run of a node.
-pub(super) fn log_config(rng: &mut fastrand::Rng) -> LogConfig {
+pub(super) fn log_config(rng: &mut fastrand::Rng, has_large_segments: bool) -> LogConfig {
     let mut config = rng.choice(configs()).expect("there are configurations");
     config.batch_records_max = BATCH_RECORDS_MAX;
     config.retention_bytes = Some(rng.u64(..10_000));
     config.snapshot_every_bytes = rng.u64(2000..20_000);
+    if has_large_segments {
+        config.segment_bytes_max = 32 << 10;
+    }
 
     // A seed must give the same history with any number of processors.
     config.load_threads = NonZeroUsize::new(rng.usize(1..3));

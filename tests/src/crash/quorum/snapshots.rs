@@ -26,6 +26,10 @@ pub(super) async fn clean(node: &Rc<Node>) {
     let mut rng = node.rng();
     while node.runs() {
         node.pause(150).await;
+        if node.world.catch_up.get().is_some() {
+            continue;
+        }
+
         let is_cleaning = node.memory.tasks.borrow().contains(&Task::Clean);
         if rng.u8(..12) == 0 && !is_cleaning && damage(node, node.machine().disk()).is_some() {
             return;
@@ -61,14 +65,29 @@ pub(super) fn damage(node: &Node, disk: &SimDisk) -> Option<()> {
     damage_file(node, disk, id)
 }
 
+/// Replaces the committed records by a snapshot, until the log starts after `end`.
+pub(super) async fn remove_beyond(node: &Node, end: Offset) {
+    while node.member.ends().start <= end {
+        node.pause(20).await;
+        if node.loaded_end() > end {
+            replace_records(node).await;
+        }
+    }
+}
+
 /// Replaces the committed records by a snapshot, and damages that.
 pub(super) async fn keep_only_a_damaged_one(node: &Rc<Node>) -> Option<()> {
-    let id = node.may_fail(node.member.loader().write_snapshot().await)?.id;
-    let start = node.may_fail(node.member.unchecked_log().delete_before(id).await)?;
+    let (id, start) = replace_records(node).await?;
 
     node.event("only snapshot lost", start);
     node.world.ledger.borrow_mut().allow_no_snapshot(node.id);
     damage_file(node, node.machine().disk(), id)
+}
+
+/// Returns the new snapshot, and the start of the log.
+async fn replace_records(node: &Node) -> Option<(SnapshotId, Offset)> {
+    let id = node.may_fail(node.member.loader().write_snapshot().await)?.id;
+    Some((id, node.may_fail(node.member.unchecked_log().delete_before(id).await)?))
 }
 
 fn damage_file(node: &Node, disk: &SimDisk, id: SnapshotId) -> Option<()> {

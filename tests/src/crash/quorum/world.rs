@@ -1,6 +1,8 @@
 //! What outlives the runs of the nodes: the time, the network, the ledger, and the counts of events.
 
+use super::catch_up::CatchUp;
 use super::ledger::Ledger;
+use super::links::Links;
 use super::node::Node;
 use super::setup::Setup;
 use crate::crash::report::Tally;
@@ -35,12 +37,19 @@ pub(super) struct World {
     pub(super) ledger: RefCell<Ledger>,
     /// The nodes whose log is open.
     pub(super) nodes: RefCell<BTreeMap<NodeId, Rc<Node>>>,
+    pub(super) links: Links,
     /// These nodes reach only each other.
     pub(super) separated: RefCell<BTreeSet<NodeId>>,
     /// Each request from the first node to the second one is lost.
     pub(super) lost_requests: RefCell<BTreeSet<(NodeId, NodeId)>>,
     /// The same for the answers to these requests.
     pub(super) lost_answers: RefCell<BTreeSet<(NodeId, NodeId)>>,
+    /// One request in ten fails on each link, also in the calm time.
+    pub(super) requests_fail: Cell<bool>,
+    /// While this is set, a node falls behind or catches up.
+    pub(super) catch_up: Cell<Option<CatchUp>>,
+    /// Nodes that start from now on have segments for a large batch.
+    pub(super) has_large_segments: Cell<bool>,
     /// While this is set, all other requests of candidates are lost.
     pub(super) only_pre_votes_of: Cell<Option<NodeId>>,
     /// Nodes may have lost their last snapshot. Nobody asks them for a new one.
@@ -78,15 +87,19 @@ impl Clock {
 }
 
 impl World {
-    pub(super) fn new(setup: Setup, clock: Clock) -> World {
+    pub(super) fn new(setup: Setup, links: Links, clock: Clock) -> World {
         World {
             setup,
             clock,
             ledger: RefCell::new(Ledger::new(setup)),
             nodes: RefCell::default(),
+            links,
             separated: RefCell::default(),
             lost_requests: RefCell::default(),
             lost_answers: RefCell::default(),
+            requests_fail: Cell::default(),
+            catch_up: Cell::default(),
+            has_large_segments: Cell::default(),
             only_pre_votes_of: Cell::default(),
             has_lost_snapshots: Cell::default(),
             acknowledged: Cell::default(),
@@ -116,9 +129,14 @@ impl World {
         trace_event(&format_args!("{:>5} ms  node {id}: {what}", self.clock.now_ms()));
     }
 
+    /// For an event that is too frequent for the trace.
+    pub(super) fn count(&self, name: &'static str) {
+        *self.tally.borrow_mut().events.entry(name).or_default() += 1;
+    }
+
     /// Counts and traces an event.
     pub(super) fn event(&self, id: NodeId, name: &'static str, details: impl Display) {
-        *self.tally.borrow_mut().events.entry(name).or_default() += 1;
+        self.count(name);
         self.trace(id, format_args!("{name} {details}"));
     }
 

@@ -4,7 +4,7 @@ use super::logs::{end_of, starts_with};
 use super::{Checked, Ledger, index};
 use crate::crash::quorum::records;
 use kraftlog::quorum::{Answer, FetchReply, FetchRequest, Refusal, Wanted};
-use kraftlog::{EpochEnd, FetchAnswer, Leader, NodeId};
+use kraftlog::{Epoch, EpochEnd, FetchAnswer, Leader, NodeId, Offset};
 use kraftlog_codecs::batch::Batches;
 
 /// The answer of a node that is storing a newer epoch.
@@ -91,13 +91,24 @@ impl Ledger {
         Ok(())
     }
 
-    /// A follower gets the answer to its newest request. No leader tells it a lower high watermark than it was told before.
-    pub(crate) fn is_told(&mut self, answer: &Answer<FetchRequest, FetchReply>) -> Checked {
+    /// The highest high watermark that a leader has told this node, and the epoch of that leader.
+    pub(crate) fn told(&self, node: NodeId) -> (Offset, Epoch) {
+        self.nodes[&node].told
+    }
+
+    /// A follower gets the answer to a request. No leader tells it a lower high watermark than it was
+    /// [`told`](Ledger::told) before it sent that request. The answer to a later request may arrive first.
+    pub(crate) fn is_told(
+        &mut self,
+        (before, by): (Offset, Epoch),
+        answer: &Answer<FetchRequest, FetchReply>,
+    ) -> Checked {
         if let Ok(FetchReply::Log(FetchAnswer::Records { high_watermark, .. })) = answer.result
             && high_watermark != FetchAnswer::NO_HIGH_WATERMARK
         {
             let (node, epoch) = (answer.request.replica.id, answer.epoch);
-            let (before, by) = std::mem::replace(&mut self.known(node).told, (high_watermark, epoch));
+            let told = &mut self.known(node).told;
+            *told = (high_watermark, epoch).max(*told);
             require!(
                 high_watermark >= before,
                 "it was told the high watermark {before} in epoch {by}, and {high_watermark} in epoch {epoch}"

@@ -83,7 +83,7 @@ struct Known {
     candidacy: Option<(Epoch, EpochEnd)>,
     /// The epoch of its last activation, and the snapshot that it had loaded then.
     activation: Option<(Epoch, Option<SnapshotId>)>,
-    /// The last high watermark from a leader, and the epoch of that leader.
+    /// The highest high watermark from a leader, and the epoch of that leader.
     told: (Offset, Epoch),
     may_start_early: bool,
     may_lack_snapshot: bool,

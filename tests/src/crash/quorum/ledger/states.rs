@@ -75,10 +75,12 @@ impl Ledger {
         let log = self.log_at(view.position)?;
         let voters = self.voters_of(log);
 
-        let is_new_observer = log.is_empty() && !voters.contains(node);
+        let is_new_observer = self.setup.is_dynamic && log.is_empty() && !voters.contains(node);
         let voters = if is_new_observer { Voters::default() } else { voters };
 
-        let expected = (voters, i16::from(self.is_dynamic(log)));
+        // The format of a broker does not know the kind of the quorum.
+        let is_dynamic = self.is_dynamic(log) && !(is_new_observer && self.setup.is_broker(node));
+        let expected = (voters, i16::from(is_dynamic));
         let found = (view.voters.clone(), view.kraft_version);
         require!(
             found == expected,
