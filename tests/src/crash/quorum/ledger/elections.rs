@@ -6,7 +6,6 @@ use crate::crash::quorum::view::View;
 use kraftlog::quorum::VoteRequest;
 use kraftlog::{Epoch, Leader, NodeId};
 use kraftlog_codecs::quorum::QuorumState;
-use std::collections::BTreeSet;
 
 impl Ledger {
     pub(crate) fn newest_leader(&self) -> Option<Leader> {
@@ -52,11 +51,16 @@ impl Ledger {
         Ok(())
     }
 
-    /// A campaign makes all requests of a round before it gets an answer.
+    /// A campaign makes all requests of a round before it gets an answer. It repeats only those that have
+    /// failed, so a request to a voter that has granted its pre-vote belongs to a new round.
     pub(crate) fn asks_for_vote(&mut self, request: &VoteRequest) -> Checked {
         let node = request.candidate.id;
         if request.is_pre_vote {
-            self.known(node).pre_votes = BTreeSet::from([node]);
+            let granting = &mut self.known(node).pre_votes;
+            if granting.contains(&request.voter.id) {
+                granting.clear();
+            }
+            granting.insert(node);
             return Ok(());
         }
 
