@@ -1,7 +1,7 @@
 //! What a node remembers of its messages with the others since its start, and of its troubles. No I/O.
 
 use super::error::QuorumError;
-use super::leader_state::LeaderState;
+use super::leader::leader_state::LeaderState;
 use crate::contents::observed::View;
 use crate::values::ids::{Endpoint, Epoch, Leader, NodeId};
 use std::collections::VecDeque;

@@ -2,9 +2,9 @@
 //! their roles.
 
 use super::contact::{Contact, News};
+use super::election::setbacks::Setbacks;
 use super::error::QuorumError;
 use super::messages::{Answer, Cluster, Refusal};
-use super::setbacks::Setbacks;
 use crate::contents::log::Ends;
 use crate::contents::observed::Observed;
 use crate::contents::vote::VoteChange;

@@ -22,45 +22,26 @@
 // A leadership may call the log while it has locked its phase, its checks, or the setbacks.
 
 mod builder;
-mod candidacy;
 mod cluster_id;
 mod contact;
-mod controller_rules;
-mod draft;
-mod encoded;
+mod election;
 mod endpoints;
 mod error;
-mod fetches;
 mod follower;
-mod kraft_version;
-mod leader_state;
-mod leadership;
-mod lost_log;
+mod leader;
 mod member;
 mod messages;
-mod new_voter;
-mod owners;
-mod pauses;
-mod quorum_check;
-mod reads;
-mod room;
-mod round;
 mod run;
-mod setbacks;
-mod slow_disks;
-mod subscription;
 mod suspicions;
-mod term;
-mod voter_changes;
-mod voting;
 
 pub use crate::contents::replicas::Replica;
 pub use builder::MemberBuilder;
 pub use error::QuorumError;
 pub use follower::Follower;
-pub use leadership::Commit;
+pub use follower::subscription::{Event, Records, Subscription};
+pub use leader::leadership::Commit;
 #[doc(alias("leader handle"))]
-pub use leadership::Leadership;
+pub use leader::leadership::Leadership;
 #[doc(alias("Raft node", "RawNode"))]
 pub use member::Member;
 pub use messages::{
@@ -68,4 +49,3 @@ pub use messages::{
     Response, VoteRequest, Wanted,
 };
 pub use run::Peer;
-pub use subscription::{Event, Records, Subscription};

@@ -1,4 +1,4 @@
-//! Writes and removes the file that marks a new voter. `quorum/new_voter.rs` has its rules.
+//! Writes and removes the file that marks a new voter. `quorum/election/new_voter.rs` has its rules.
 
 use crate::contents::vote::{Forgotten, NEW_VOTER_FILE, NewVoterMark};
 use crate::lane::shared::state::LogLane;

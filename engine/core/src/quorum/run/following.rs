@@ -7,7 +7,7 @@ use super::context::{Calls, Context, first_of};
 use super::fetching;
 use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
-use crate::quorum::leadership::Leadership;
+use crate::quorum::leader::leadership::Leadership;
 use crate::quorum::messages::{Request, Response};
 use crate::sync::Ordering;
 use crate::values::election::Election;

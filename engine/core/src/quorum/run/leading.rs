@@ -3,7 +3,7 @@
 use super::context::{Calls, Context, first_of};
 use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
-use crate::quorum::leadership::Leadership;
+use crate::quorum::leader::leadership::Leadership;
 use crate::quorum::member::Member;
 use crate::quorum::messages::{EndEpochRequest, Refusal, Request, Response};
 use crate::values::election::ReplicaKey;

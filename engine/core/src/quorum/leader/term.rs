@@ -2,17 +2,17 @@
 //!
 //! The log gives a leadership back if the vote that has ended it could not be stored. A term that a caller has seen end stays ended.
 
-use super::error::QuorumError;
 use crate::contents::log::Ends;
 use crate::contents::replicas::Replicas;
 use crate::error::EngineError;
 use crate::log::handle::MetadataLog;
+use crate::quorum::error::QuorumError;
 use crate::values::election::ReplicaKey;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::append::AppendError;
 
 #[derive(Debug, Clone)]
-pub(super) struct Term {
+pub(crate) struct Term {
     pub(super) log: MetadataLog,
     pub(super) epoch: Epoch,
 }
@@ -25,7 +25,7 @@ impl Term {
     }
 
     /// Ends this term, but no later one. Returns the error for its calls.
-    pub(super) fn end(&self) -> EngineError {
+    pub(crate) fn end(&self) -> EngineError {
         QuorumError::Ended { epoch: self.epoch, cause: self.log.stop_leading(self.epoch) }.into()
     }
 
@@ -36,7 +36,7 @@ impl Term {
         earlier.unwrap_or_else(|| error.into())
     }
 
-    pub(super) fn with_replicas<T>(
+    pub(crate) fn with_replicas<T>(
         &self,
         step: impl FnOnce(&mut Replicas, &[ReplicaKey]) -> T,
     ) -> Result<T, EngineError> {

@@ -4,11 +4,11 @@
 //! nor grants a pre-vote during a slow write. After slow writes, it leaves the others time for theirs before
 //! it gives up an epoch that has had no leader yet.
 
-use super::member::Member;
+use crate::quorum::member::Member;
 use std::time::Duration;
 
 /// A faster write is never slow, whatever the timers are. Kafka's timers allow an election with such writes.
-pub(super) const SLOW_WRITE: Duration = Duration::from_millis(500);
+pub(crate) const SLOW_WRITE: Duration = Duration::from_millis(500);
 /// One after the other: the candidate's vote, the other votes, the leadership, and its epoch.
 const WRITES_OF_ELECTION: u32 = 4;
 /// No election gets more time.

@@ -1,20 +1,20 @@
-//! The upgrade of a static quorum to a dynamic one.
+//! The upgrades of a static quorum to a dynamic one, and of a log to one with the cluster id.
 //!
-//! As in Kafka, one batch has the new version and the same voters, now with their directory ids. So each
-//! majority stays one. Kafka learns these ids from UpdateRaftVoter. Here, the fetches have them: a node that
-//! names its directory in a fetch also supports the version.
+//! As in Kafka, one batch has the new `kraft.version` and the same voters, now with their directory ids. So
+//! each majority stays one. Kafka learns these ids from UpdateRaftVoter. Here, the fetches have them: a node
+//! that names its directory in a fetch also supports the version.
 
 use super::controller_rules::check_support;
 use super::draft::Draft;
-use super::error::QuorumError;
 use super::leadership::{Commit, Leadership};
 use crate::error::EngineError;
+use crate::quorum::error::QuorumError;
 use crate::values::election::ReplicaKey;
 use crate::values::ids::{Offset, Voter};
 use crate::values::outcome::control::KRAFT_VERSION_MAX;
 use futures_util::future::try_join_all;
 use kraftlog_codecs::control::{ControlRecord, KRaftVersion};
-use kraftlog_codecs::features::Feature;
+use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion};
 
 const DYNAMIC: i16 = 1;
 
@@ -60,6 +60,24 @@ impl Leadership {
         })
     }
 
+    /// Raises the metadata.version to [`MetadataVersion::WITH_CLUSTER_ID`], together with a ClusterIdRecord
+    /// that has the id of this node. After the commit, a node that was not formatted learns its id from the
+    /// log. If the log has that level, the call changes nothing.
+    ///
+    /// **The level is experimental. No released Kafka can replay such a log, and there is no way back.** So
+    /// [`append`](Leadership::append) refuses it. This call knows only the nodes that have registered: make
+    /// sure yourself that no other voter or observer is a Kafka, and register none later.
+    ///
+    /// # Errors
+    /// The registration of a broker or another controller does not include the level in its range of
+    /// `metadata.version`. `Retry` if this node has no [cluster id](crate::quorum::Member::cluster_id), or if there is no
+    /// [`room`](Leadership::room). The leadership is not active. These refusals change nothing.
+    #[doc(alias = "KIP-1262")]
+    pub fn upgrade_to_cluster_id_record(&self) -> Result<Commit, EngineError> {
+        let end = self.with_draft(|draft| self.append_cluster_id(draft))?;
+        Ok(self.commit_of(end))
+    }
+
     fn earlier_upgrade(&self, draft: &Draft) -> Option<Commit> {
         // The log does not know a batch that is only queued. No other change of static voters is possible.
         let is_appended = self.member().kraft_version() >= DYNAMIC || draft.voters_end > Offset::ZERO;
@@ -77,5 +95,19 @@ impl Leadership {
 
         let directory_id = known.ok_or(QuorumError::NotFetching { node: key.id })?;
         Ok(Voter { directory_id, kraft_version_max: KRAFT_VERSION_MAX, ..voter })
+    }
+
+    fn append_cluster_id(&self, draft: &mut Draft) -> Result<Offset, EngineError> {
+        // The records of an earlier call may still wait for their commit.
+        if draft.image().cluster_id().is_some() {
+            return Ok(draft.end());
+        }
+
+        let version = MetadataVersion::WITH_CLUSTER_ID;
+        let member = self.member();
+        check_support(draft.image(), member.id(), METADATA_VERSION, version.0)?;
+        let id = member.cluster_id().get().ok_or(QuorumError::NoClusterId { node: member.id() })?;
+
+        draft.upgrade_metadata_version(self.term(), version, &id)
     }
 }

@@ -3,16 +3,15 @@
 //! If that partition proves that the log has lost records, the node does not elect itself. It may still follow a leader. The rule is in
 //! `node/mismatch.rs`.
 
-use super::error::QuorumError;
-use super::member::Member;
 use crate::bootstrap::HistoryError;
 use crate::error::EngineError;
 use crate::log::replay::Replayed;
 use crate::node::mismatch::Standing;
 use crate::node::unknown_partitions::UnknownPartitions;
+use crate::quorum::error::QuorumError;
+use crate::quorum::member::Member;
 use crate::sync::on_lane::on_lane;
 use crate::values::ids::Offset;
-use crate::values::target::target;
 use kraftlog_codecs::metadata::MetadataRecord;
 
 impl Member {
@@ -43,7 +42,7 @@ impl Member {
             return Err(QuorumError::LostLog { partition: proof.path.clone() }.into());
         }
         if let Some(first) = unknown.first() {
-            tracing::warn!(target: target!(), first = %first.path.display(), count = unknown.len(), "the metadata log does not explain some partitions; a crash can cause this, but if the log is an older copy, stop the node and run `kraftlog verify`");
+            tracing::warn!(target: "kraftlog::quorum::lost_log", first = %first.path.display(), count = unknown.len(), "the metadata log does not explain some partitions; a crash can cause this, but if the log is an older copy, stop the node and run `kraftlog verify`");
         }
         Ok(())
     }

@@ -2,14 +2,14 @@
 
 use super::draft::Draft;
 use super::encoded::Encoded;
-use super::error::QuorumError;
 use super::leader_state::{Checks, LeaderState, Phase};
-use super::member::{Candidacy, Member};
-use super::messages::{BeginEpochRequest, EndEpochRequest};
 use super::pauses::Pauses;
 use super::term::Term;
 use crate::contents::replicas::{Replica, Replicas};
 use crate::error::EngineError;
+use crate::quorum::error::QuorumError;
+use crate::quorum::member::{Candidacy, Member};
+use crate::quorum::messages::{BeginEpochRequest, EndEpochRequest};
 use crate::values::election::ReplicaKey;
 use crate::values::ids::{Epoch, Leader, NodeId, Offset};
 use crate::values::outcome::append::AppendError;
@@ -69,7 +69,7 @@ impl Member {
     }
 
     /// The leadership of this node, also if it is not active.
-    pub(super) fn lasting_leadership(&self) -> Option<Leadership> {
+    pub(crate) fn lasting_leadership(&self) -> Option<Leadership> {
         let inner = self.inner.news.view().leadership.upgrade()?;
         inner.term.check().is_ok().then(|| Leadership { inner, member: self.clone() })
     }
@@ -77,7 +77,7 @@ impl Member {
 
 impl Leadership {
     /// Stores the leadership, and queues the first batch of its epoch. `None` if a newer epoch has begun meanwhile.
-    pub(super) async fn begin(
+    pub(in crate::quorum) async fn begin(
         member: &Member,
         candidacy: &Candidacy,
         granting: &[NodeId],
@@ -256,7 +256,7 @@ impl Leadership {
         &self.member
     }
 
-    pub(super) fn term(&self) -> &Term {
+    pub(crate) fn term(&self) -> &Term {
         &self.inner.term
     }
 
@@ -291,22 +291,22 @@ impl Leadership {
         }
     }
 
-    pub(super) fn step_down(&self, reason: QuorumError) -> EngineError {
+    pub(crate) fn step_down(&self, reason: QuorumError) -> EngineError {
         let _ = self.resign();
         self.member().note_obstacle(reason.clone());
         reason.into()
     }
 
-    pub(super) fn is_handing_over(&self) -> bool {
+    pub(crate) fn is_handing_over(&self) -> bool {
         matches!(*self.inner.phase.lock(), Phase::HandingOver)
     }
 
     /// `None` unless it has ended with [`resign`](Leadership::resign).
-    pub(super) fn resignation(&self) -> Option<EndEpochRequest> {
+    pub(crate) fn resignation(&self) -> Option<EndEpochRequest> {
         self.inner.resignation.get().cloned()
     }
 
-    pub(super) fn announcement(&self, voter: ReplicaKey) -> BeginEpochRequest {
+    pub(crate) fn announcement(&self, voter: ReplicaKey) -> BeginEpochRequest {
         BeginEpochRequest { cluster: self.member().cluster(), voter, leader: self.leader() }
     }
 

@@ -5,9 +5,9 @@
 //! which the activation has had.
 
 use super::draft::Draft;
-use super::error::QuorumError;
 use super::leadership::{Commit, Leadership};
 use crate::error::EngineError;
+use crate::quorum::error::QuorumError;
 use crate::values::election::ReplicaKey;
 use crate::values::ids::{Endpoint, NodeId, Offset, Voter, VoterSet};
 use crate::values::outcome::control::KRAFT_VERSION_MAX;
@@ -15,8 +15,8 @@ use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::uuid::Uuid;
 
 impl Leadership {
-    /// Makes a controller that follows this leader a voter. It takes the [`key`](super::Member::key) and the
-    /// [`endpoints`](super::Member::endpoints) of that node. A broker is refused, because it does not vote. **Never add a Kafka broker**: it is
+    /// Makes a controller that follows this leader a voter. It takes the [`key`](crate::quorum::Member::key) and the
+    /// [`endpoints`](crate::quorum::Member::endpoints) of that node. A broker is refused, because it does not vote. **Never add a Kafka broker**: it is
     /// recognized only after it has registered.
     ///
     /// The added voter counts in each majority, also for this change. So the call first waits for a new fetch in which the node has all records that
@@ -25,7 +25,7 @@ impl Leadership {
     ///
     /// # Errors
     /// `Retry` until the last change is committed, and if the node has not caught up or has no
-    /// [cluster id](super::Member::cluster_id). The quorum is [static](Leadership::upgrade_kraft_version),
+    /// [cluster id](crate::quorum::Member::cluster_id). The quorum is [static](Leadership::upgrade_kraft_version),
     /// the id is that of a voter, or no endpoint is for the first controller listener of the leader. These
     /// refusals change nothing.
     ///
@@ -58,7 +58,7 @@ impl Leadership {
     }
 
     /// Replaces the addresses of a voter, as Kafka's UpdateRaftVoter does. It takes the
-    /// [`key`](super::Member::key) and the [`endpoints`](super::Member::endpoints) of that node. A leader
+    /// [`key`](crate::quorum::Member::key) and the [`endpoints`](crate::quorum::Member::endpoints) of that node. A leader
     /// corrects its own addresses at its election.
     ///
     /// # Errors

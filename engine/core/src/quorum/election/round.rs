@@ -9,14 +9,13 @@
 //! The votes must then include one of each majority that can have committed a record. In a dynamic quorum,
 //! that may be a majority of the next voter set, which the candidate does not know.
 
-use super::error::QuorumError;
-use super::member::Member;
-use super::messages::{Answer, Refusal, VoteRequest};
 use crate::error::EngineError;
+use crate::quorum::error::QuorumError;
+use crate::quorum::member::Member;
+use crate::quorum::messages::{Answer, Refusal, VoteRequest};
 use crate::values::election::{Election, ReplicaKey, majority_of, one_of_each_majority};
 use crate::values::ids::{NodeId, Offset};
 use crate::values::position::EpochEnd;
-use crate::values::target::target;
 use futures_util::future::{Either, select};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use std::pin::pin;
@@ -166,7 +165,7 @@ impl<'a> Round<'a> {
                 tally.missing.push(voter);
                 continue;
             };
-            tracing::info!(target: target!(), %voter, is_pre_vote = self.is_pre_vote, result = ?answer.result, "a voter has answered");
+            tracing::info!(target: "kraftlog::quorum::round", %voter, is_pre_vote = self.is_pre_vote, result = ?answer.result, "a voter has answered");
 
             self.member.learn(&answer).await?;
             self.note(&answer, &mut tally);
@@ -204,7 +203,7 @@ impl<'a> Round<'a> {
 fn belongs_to(answer: &Answer<VoteRequest, bool>, request: &VoteRequest) -> bool {
     let belongs = answer.request == *request && answer.from == request.voter.id;
     if !belongs {
-        tracing::warn!(target: target!(), voter = %request.voter.id, "the answer to a vote has another request or sender, and does not count");
+        tracing::warn!(target: "kraftlog::quorum::round", voter = %request.voter.id, "the answer to a vote has another request or sender, and does not count");
     }
     belongs
 }

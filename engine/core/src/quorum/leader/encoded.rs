@@ -1,9 +1,9 @@
 //! The records of one append in one buffer, and their batches. This needs nothing of the image.
 
-use super::error::QuorumError;
 use super::term::Term;
 use crate::error::EngineError;
 use crate::log::leader_batch::LeaderBatch;
+use crate::quorum::error::QuorumError;
 use crate::values::config::LogConfig;
 use kraftlog_codecs::batch::{HEADER_BYTES, data_record_bytes};
 use kraftlog_codecs::features::{METADATA_VERSION, MetadataVersion};

@@ -5,12 +5,12 @@
 //! A voter with a slow disk stores its vote after the timeout of the request. So a candidate that has lost
 //! for lack of answers asks again in the same epoch. `slow_disks.rs` keeps the others from leaving it.
 
-use super::error::QuorumError;
-use super::leadership::Leadership;
-use super::member::{Candidacy, Member};
-use super::messages::{Answer, VoteRequest};
 use super::round::Round;
 use crate::error::EngineError;
+use crate::quorum::error::QuorumError;
+use crate::quorum::leader::leadership::Leadership;
+use crate::quorum::member::{Candidacy, Member};
+use crate::quorum::messages::{Answer, VoteRequest};
 use crate::values::election::Election;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::vote::VoteOutcome;

@@ -6,8 +6,8 @@
 //!
 //! They do not validate a request. The name of a topic, the value of a config, and the choice of a leader are the caller's job.
 
-use super::error::QuorumError;
 use super::owners::Owners;
+use crate::quorum::error::QuorumError;
 use crate::values::ids::NodeId;
 use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion};
 use kraftlog_codecs::metadata::{

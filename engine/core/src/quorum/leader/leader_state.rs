@@ -2,16 +2,16 @@
 //! clone.
 
 use super::draft::Draft;
-use super::messages::EndEpochRequest;
 use super::pauses::Pauses;
 use super::term::Term;
 use crate::contents::observed::Watch;
+use crate::quorum::messages::EndEpochRequest;
 use crate::sync::Mutex;
 use crate::values::ids::Offset;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-pub(super) struct LeaderState {
+pub(crate) struct LeaderState {
     pub(super) term: Term,
     pub(super) phase: Mutex<Phase>,
     pub(super) checks: Mutex<Checks>,

@@ -11,13 +11,12 @@
 //! In epoch 0, the empty directory shows that the voter is new. In a later epoch, the file of
 //! `lane/log_lane/new_voter.rs` does.
 
-use super::member::Member;
-use super::messages::{Refusal, VoteRequest};
 use crate::contents::vote::{Forgotten, NewVoterMark};
+use crate::quorum::member::Member;
+use crate::quorum::messages::{Refusal, VoteRequest};
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::vote::QuorumWriteError;
 use crate::values::position::EpochEnd;
-use crate::values::target::target;
 
 impl Member {
     /// True from the format of a controller until it has voted in the first election of its cluster, has
@@ -52,7 +51,7 @@ impl Member {
     }
 
     /// To be called at the start.
-    pub(super) async fn mark_what_was_lost(&self) -> Result<(), QuorumWriteError> {
+    pub(crate) async fn mark_what_was_lost(&self) -> Result<(), QuorumWriteError> {
         let (log, report) = (self.log(), self.open_report());
         let is_unknown = log.new_voter_mark() == Some(Forgotten::Unknown);
 
@@ -60,7 +59,7 @@ impl Member {
             return log.mark_new_voter(NewVoterMark::Set(Forgotten::Records)).await;
         }
         if is_unknown {
-            tracing::warn!(target: target!(), "version 0.1.3 has marked this voter as new, and it counts as one that has lost only its vote; if its disk was replaced, and another one is lost, stop it and run `kraftlog restore`");
+            tracing::warn!(target: "kraftlog::quorum::new_voter", "version 0.1.3 has marked this voter as new, and it counts as one that has lost only its vote; if its disk was replaced, and another one is lost, stop it and run `kraftlog restore`");
         } else if report.outdated_vote.is_some() && self.may_vote() && !self.is_only_voter() {
             log.mark_new_voter(NewVoterMark::Set(Forgotten::Votes)).await?;
         }
@@ -68,7 +67,7 @@ impl Member {
     }
 
     /// To be called before the node stores an epoch, unless it votes for a candidate without records.
-    pub(super) async fn mark_before_first_epoch(&self) -> Result<(), QuorumWriteError> {
+    pub(crate) async fn mark_before_first_epoch(&self) -> Result<(), QuorumWriteError> {
         if self.is_new_in_epoch_zero() {
             self.log().mark_new_voter(NewVoterMark::SetInEpochZero).await?;
         }
@@ -76,7 +75,7 @@ impl Member {
     }
 
     /// To be called when the log is a prefix of that of the current leader, which has told this high watermark.
-    pub(super) async fn unmark_if_caught_up(
+    pub(crate) async fn unmark_if_caught_up(
         &self,
         high_watermark: Offset,
         durable_end: Offset,

@@ -6,11 +6,11 @@
 //! The first offset may be inside a transaction. So the subscription begins at the end of the snapshot before that offset, where none is open,
 //! and does not deliver the records in between.
 
-use super::member::Member;
 use crate::bootstrap::HistoryError;
 use crate::contents::marks::Mark;
 use crate::error::EngineError;
 use crate::log::replay::{Replay, ReplayBatch, ReplayError, Replayed};
+use crate::quorum::member::Member;
 use crate::values::ids::{Offset, SnapshotId};
 use bytes::Bytes;
 use kraftlog_codecs::metadata::MetadataRecord;

@@ -3,13 +3,15 @@
 //! The answers to observers share a limit of bytes, so that hundreds of them can catch up at once. One whose
 //! turn does not come before its timer ends gets no records, or a small part of its snapshot.
 
-use super::member::Member;
-use super::messages::{Answer, BROKER_NOT_AVAILABLE, FetchReply, FetchRequest, NEW_VOTER, Refusal, Wanted};
 use super::term::Term;
 use crate::contents::log::Ends;
 use crate::contents::replicas::{Replicas, Report};
 use crate::error::EngineError;
 use crate::log::fetch::FetchAnswer;
+use crate::quorum::member::Member;
+use crate::quorum::messages::{
+    Answer, BROKER_NOT_AVAILABLE, FetchReply, FetchRequest, NEW_VOTER, Refusal, Wanted,
+};
 use crate::sync::budget::Share;
 use crate::values::config::ANSWER_BYTES_MAX;
 use crate::values::election::{Election, ReplicaKey};
@@ -31,7 +33,7 @@ const SMALL_ANSWER_BYTES: usize = 32 << 10;
 const LINGER_MAX: Duration = Duration::from_millis(10);
 
 impl Member {
-    /// Answers a follower. While this node has a [`Leadership`](super::Leadership), the fetch counts for the high watermark. Otherwise it is
+    /// Answers a follower. While this node has a [`Leadership`](crate::quorum::Leadership), the fetch counts for the high watermark. Otherwise it is
     /// refused, and the answer names the leader. A fetch never changes the epoch. An observer gets only committed records.
     ///
     /// If there are no new records and no new high watermark, the answer waits for them until `timer` ends. Kafka waits for 500 ms. With

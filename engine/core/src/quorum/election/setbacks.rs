@@ -13,7 +13,7 @@ const PATIENCE_MAX: u32 = 64;
 const TURNS_MAX: u32 = 8;
 
 #[derive(Default)]
-pub(super) struct Setbacks {
+pub(crate) struct Setbacks {
     /// It counts a leadership from its begin.
     leaderships: Backoff,
     /// At the last campaign or check. Between two leaderships, each commit is progress.
@@ -33,7 +33,7 @@ impl Setbacks {
 
     /// The election has taken so many periods of a check. The first commit needs about as many slow writes, and
     /// each further election would cost that time again. So the back-off begins there.
-    pub(super) fn begin_leadership(&mut self, periods: u32) {
+    pub(crate) fn begin_leadership(&mut self, periods: u32) {
         self.turns = 0;
         self.leaderships.fail();
         while self.patience() < PATIENCE_MAX.min(periods.saturating_mul(2)) {
@@ -42,7 +42,7 @@ impl Setbacks {
     }
 
     /// A slow commit is no progress, because the next one needs as much time.
-    pub(super) fn note_check(&mut self, high_watermark: Offset, has_quick_commit: bool) {
+    pub(crate) fn note_check(&mut self, high_watermark: Offset, has_quick_commit: bool) {
         self.high_watermark = high_watermark;
         if has_quick_commit {
             self.leaderships.reset();
@@ -51,7 +51,7 @@ impl Setbacks {
     }
 
     /// The factor for the time that the newest leadership gets.
-    pub(super) fn patience(&self) -> u32 {
+    pub(crate) fn patience(&self) -> u32 {
         self.leaderships.factor(2 * PATIENCE_MAX).div_ceil(2)
     }
 }

@@ -1,4 +1,6 @@
-//! A follower: the next fetch, and what its answer does to the log.
+//! A follower: the next fetch, and what its answer does to the log. A subscription follows the local log.
+
+pub(super) mod subscription;
 
 use super::error::QuorumError;
 use super::member::Member;

@@ -5,13 +5,13 @@
 
 use super::controller_rules;
 use super::encoded::Encoded;
-use super::error::QuorumError;
 use super::owners::Owners;
 use super::term::Term;
 use crate::bootstrap::{ReplayedState, metadata_version_upgrade};
 use crate::contents::backlog::Backlog;
 use crate::contents::marks::Mark;
 use crate::error::EngineError;
+use crate::quorum::error::QuorumError;
 use crate::values::error::ErrorKind;
 use crate::values::ids::Offset;
 use kraftlog_codecs::features::MetadataVersion;

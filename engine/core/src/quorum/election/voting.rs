@@ -1,8 +1,8 @@
 //! The answers to Vote, BeginQuorumEpoch, and EndQuorumEpoch, with the checks in Kafka's order.
 
-use super::member::Member;
-use super::messages::{Answer, BeginEpochRequest, Cluster, EndEpochRequest, Refusal, VoteRequest};
 use crate::error::EngineError;
+use crate::quorum::member::Member;
+use crate::quorum::messages::{Answer, BeginEpochRequest, Cluster, EndEpochRequest, Refusal, VoteRequest};
 use crate::values::election::{Election, ReplicaKey};
 use crate::values::ids::{Epoch, Leader, Offset};
 use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
@@ -11,7 +11,7 @@ use std::time::Duration;
 impl Member {
     /// Decides on a vote or a pre-vote. A vote and its epoch are durable on return. A pre-vote stores only a newer epoch.
     ///
-    /// A voter grants no pre-vote while it leads, or while its [`Follower`](super::Follower) hears from the leader. So a node that has lost
+    /// A voter grants no pre-vote while it leads, or while its [`Follower`](crate::quorum::Follower) hears from the leader. So a node that has lost
     /// its connection cannot disturb the others. A [new voter](Member::is_new_voter) votes only for a candidate that [needs all voters](VoteRequest::needs_all).
     ///
     /// # Errors

@@ -2,14 +2,14 @@
 //!
 //! It does so if too few voters fetch, if too few of them store anything, or if one of its own writes lasts
 //! for a whole period. It would otherwise answer fetches from memory for ever. A period is the time from one
-//! check to the next, or more after [setbacks](super::setbacks).
+//! check to the next, or more after [setbacks](crate::quorum::election::setbacks).
 
-use super::error::QuorumError;
 use super::leader_state::Checks;
-use super::member::Member;
-use super::slow_disks::SLOW_WRITE;
 use super::term::Term;
 use crate::error::EngineError;
+use crate::quorum::election::slow_disks::SLOW_WRITE;
+use crate::quorum::error::QuorumError;
+use crate::quorum::member::Member;
 
 impl Checks {
     /// Why the leader must step down, if it must.

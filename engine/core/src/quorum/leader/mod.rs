@@ -1,0 +1,16 @@
+//! What a leader does: it checks and queues appends, serves fetches and reads, and changes the voters.
+
+mod controller_rules;
+mod draft;
+mod encoded;
+mod fetches;
+pub(super) mod leader_state;
+pub(super) mod leadership;
+mod owners;
+mod pauses;
+mod quorum_check;
+mod reads;
+mod room;
+mod term;
+mod upgrades;
+mod voter_changes;
