@@ -223,10 +223,12 @@ impl Replicas {
         &mut self,
         voters: &[ReplicaKey],
         replica: ReplicaKey,
-        (bytes, share): (usize, Option<Share>),
+        bytes: usize,
+        mut share: Option<Share>,
         at: Duration,
     ) {
         let Some(progress) = self.progress_of(voters, replica) else { return };
+        share.iter_mut().for_each(|share| share.shrink_to(bytes));
         (progress.answered_at, progress.share) = (Some(at), share);
         if bytes > 0 {
             progress.checks_in_transit.get_or_insert(bytes / BYTES_PER_CHECK);

@@ -1,6 +1,7 @@
-//! The size and the time limit of a fetch, from what its link has carried. No I/O.
+//! The size of the next fetch, its time limit, and the pause before it, from what its link has carried. No I/O.
 //!
-//! A smaller request does not help with one large batch. So a timeout also doubles the next limit.
+//! A smaller request does not help with one large batch. So a timeout also doubles the next limit, and the
+//! pause after an answer that could not be stored grows with its bytes.
 
 use super::timers::Timers;
 use crate::sync::backoff::Backoff;
@@ -12,20 +13,36 @@ pub(crate) const FETCH_BYTES: usize = 1 << 20;
 const BYTES_MIN: usize = 16 << 10;
 /// With Kafka's timers, the largest batch then arrives at half a Mbit/s.
 const LIMIT_FACTOR_MAX: u32 = 64;
+/// With Kafka's timers, a node tries again within eight seconds.
+const PAUSE_FACTOR_MAX: u64 = 16;
 /// One answer says little about a much larger one.
 const GROWTH_MAX: f64 = 8.0;
 
 pub(crate) struct Link {
+    timers: Timers,
     bytes: usize,
-    request_timeout: Duration,
     timeouts: Backoff,
+    failures: Backoff,
+    /// The most bytes of records, or of one snapshot, that the node has discarded since its log has last changed.
+    discarded: Option<u64>,
+}
+
+/// What became of one fetch.
+#[derive(Clone, Copy)]
+pub(crate) struct Attempt {
+    pub(crate) bytes_max: usize,
+    /// Until its answer or failure.
+    pub(crate) time: Duration,
+    /// Those of the answer, and those that the node had of the same snapshot.
+    pub(crate) bytes: usize,
+    pub(crate) bytes_before: u64,
 }
 
 impl Link {
     /// Each commit waits for the voters, and they are few. Hundreds of observers can begin at once.
-    pub(crate) fn new(is_voter: bool, timers: &Timers) -> Link {
+    pub(crate) fn new(is_voter: bool, timers: Timers) -> Link {
         let bytes = if is_voter { ANSWER_BYTES_MAX } else { FETCH_BYTES };
-        Link { bytes, request_timeout: timers.request_timeout, timeouts: Backoff::default() }
+        Link { timers, bytes, timeouts: Backoff::default(), failures: Backoff::default(), discarded: None }
     }
 
     pub(crate) fn bytes_max(&self, configured: Option<usize>) -> usize {
@@ -33,23 +50,74 @@ impl Link {
     }
 
     pub(crate) fn limit(&self) -> Duration {
-        self.request_timeout * self.timeouts.factor(LIMIT_FACTOR_MAX)
+        self.timers.request_timeout * self.timeouts.factor(LIMIT_FACTOR_MAX)
     }
 
-    /// No answer has come in this time, or it could not be stored.
-    pub(crate) fn fail(&mut self, asked: usize, time: Duration) {
-        self.bytes = BYTES_MIN.max(asked / 4);
-        if time >= self.limit() / 2 {
+    /// The pause after a fetch that was not served.
+    pub(crate) fn pause(&mut self) -> Duration {
+        let factor = self.discarded.unwrap_or(0).div_ceil(FETCH_BYTES as u64).clamp(1, PAUSE_FACTOR_MAX);
+        self.failures.pause(self.timers.retry_backoff, self.timers.fetch_wait() * factor as u32)
+    }
+
+    /// No answer has come. A transport with a timeout of its own may have given up before the limit.
+    pub(crate) fn note_failure(&mut self, attempt: Attempt) {
+        self.shrink(attempt);
+        if attempt.time >= self.limit() / 2 {
             self.timeouts.fail();
         }
     }
 
+    /// The node could not store the answer.
+    pub(crate) fn note_discarded(&mut self, attempt: Attempt) {
+        self.shrink(attempt);
+        self.discarded = self.discarded.max(Some(attempt.reached()));
+    }
+
     /// An answer is quick in half the request timeout. After a full one, the next may take that long.
-    pub(crate) fn succeed(&mut self, bytes: usize, time: Duration) {
-        let growth = (self.request_timeout / 2).div_duration_f64(time).min(GROWTH_MAX);
+    pub(crate) fn note_served(&mut self, attempt: Attempt, has_log_changed: bool) {
+        let growth = (self.timers.request_timeout / 2).div_duration_f64(attempt.time).min(GROWTH_MAX);
         if growth >= 1.0 {
             self.timeouts.reset();
-            self.bytes = self.bytes.max((bytes as f64 * growth) as usize).min(ANSWER_BYTES_MAX);
+            self.bytes = self.bytes.max((attempt.bytes as f64 * growth) as usize).min(ANSWER_BYTES_MAX);
         }
+
+        // The first parts of a snapshot that does not fit the disk are no progress.
+        self.discarded.take_if(|_| has_log_changed);
+        if Some(attempt.reached()) > self.discarded {
+            self.failures.reset();
+        }
+    }
+
+    fn shrink(&mut self, attempt: Attempt) {
+        self.bytes = BYTES_MIN.max(attempt.bytes_max / 4);
+    }
+}
+
+impl Attempt {
+    fn reached(self) -> u64 {
+        self.bytes_before.saturating_add(self.bytes as u64)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn part(bytes_before: u64) -> Attempt {
+        Attempt { bytes_max: FETCH_BYTES, time: Duration::from_millis(10), bytes: FETCH_BYTES, bytes_before }
+    }
+
+    #[test]
+    fn the_pause_grows_while_a_snapshot_fails_at_the_same_place() {
+        let mut link = Link::new(false, Timers::default());
+        let mut pause_after_transfer = || {
+            (0..3).for_each(|number| link.note_served(part(number << 20), false));
+            link.note_discarded(part(3 << 20));
+            link.pause().as_millis()
+        };
+        assert_eq!([(); 9].map(|()| pause_after_transfer()), [20, 40, 80, 160, 320, 640, 1280, 2000, 2000]);
+
+        link.note_served(part(0), true);
+        assert_eq!(link.pause().as_millis(), 20);
     }
 }

@@ -1,7 +1,7 @@
 //! Fetch. A leader without news holds the request for a while.
 
 use super::fetch_snapshot;
-use super::fields::{self, Fetched};
+use super::fields::{self, Fetched, WAIT_MAX};
 use super::partition::{OnePartition, Reply};
 use crate::peers::Peers;
 use anyhow::Result;
@@ -12,7 +12,6 @@ use kraftlog::{Epoch, FetchAnswer, Offset, SnapshotId};
 use std::time::Duration;
 
 pub(super) const VERSION: i16 = 18;
-const WAIT_MAX: Duration = Duration::from_millis(500);
 
 pub(super) async fn ask(peers: &Peers, to: &Peer, request: FetchRequest) -> Result<Fetched> {
     let (position, high_watermark) = match request.wanted {

@@ -1,6 +1,6 @@
 //! FetchSnapshot.
 
-use super::fields::{self, Fetched};
+use super::fields::{self, Fetched, WAIT_MAX};
 use super::partition::{OnePartition, Reply};
 use crate::peers::Peers;
 use anyhow::Result;
@@ -50,7 +50,8 @@ pub(super) async fn respond(member: &Member, message: Request) -> Result<Respons
         bytes_max: message.max_bytes.try_into()?,
     };
 
-    let answer = member.answer_fetch(request, async {}).await?;
+    // An observer may have to wait for its turn.
+    let answer = member.answer_fetch(request, tokio::time::sleep(WAIT_MAX)).await?;
     let id = told::SnapshotId::default().with_epoch(id.epoch.0).with_end_offset(id.end_offset.0);
     let mut partition = told::PartitionSnapshot::default().with_snapshot_id(id);
     if let Ok(FetchReply::Snapshot(part)) = &answer.result {

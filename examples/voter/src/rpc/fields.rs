@@ -5,7 +5,11 @@ use kafka_protocol::protocol::StrBytes;
 use kraftlog::node::StaticVoter;
 use kraftlog::quorum::{Answer, Cluster, FetchReply, FetchRequest, Member};
 use kraftlog::{Epoch, EpochEnd, NodeId, Offset, ReplicaKey};
+use std::time::Duration;
 use uuid::Uuid;
+
+/// How long a leader holds a fetch.
+pub(super) const WAIT_MAX: Duration = Duration::from_millis(500);
 
 pub(super) type Fetched = Answer<FetchRequest, FetchReply>;
 

@@ -5,7 +5,7 @@
 
 use super::term::Term;
 use crate::contents::log::Ends;
-use crate::contents::replicas::{Replicas, Report};
+use crate::contents::replicas::Report;
 use crate::error::EngineError;
 use crate::log::fetch::FetchAnswer;
 use crate::quorum::member::Member;
@@ -37,7 +37,7 @@ impl Member {
     /// refused, and the answer names the leader. A fetch never changes the epoch. An observer gets only committed records.
     ///
     /// If there are no new records and no new high watermark, the answer waits for them until `timer` ends. Kafka waits for 500 ms. With
-    /// `async {}`, it does not wait.
+    /// `async {}`, it does not wait. An observer that is far behind also waits for its turn.
     ///
     /// # Errors
     /// The log is closed, or could not be read. Send no answer then.
@@ -105,7 +105,7 @@ async fn serve(
     };
 
     let turn = wait_for_turn(term, request, is_prefix, committed_before);
-    let (has_turn, mut share) = match select(pin!(turn), pin!(timer)).await {
+    let (has_turn, share) = match select(pin!(turn), pin!(timer)).await {
         Either::Left((share, _)) => (true, share?),
         Either::Right(_) => (false, None),
     };
@@ -116,9 +116,9 @@ async fn serve(
         }
         Wanted::Records { .. } => FetchReply::Log(log.answer_without_records()),
         Wanted::Snapshot { id, position } => {
-            let bytes_max =
-                request.bytes_max.clamp(1, if has_turn { usize::MAX } else { SMALL_ANSWER_BYTES });
-            match snapshot_part(term, request, id, position, bytes_max).await {
+            let limit = if has_turn { ANSWER_BYTES_MAX } else { SMALL_ANSWER_BYTES };
+            match snapshot_part(term, request.replica, id, position, request.bytes_max.clamp(1, limit)).await
+            {
                 Err(SnapshotError::Unknown { .. }) => return Ok(Err(Refusal::SnapshotNotFound)),
                 Err(SnapshotError::PositionOutOfRange { .. }) => return Ok(Err(Refusal::PositionOutOfRange)),
                 part => FetchReply::Snapshot(part?),
@@ -126,11 +126,8 @@ async fn serve(
         }
     };
 
-    let (bytes, now) = (reply.len(), log.rt().monotonic());
-    share.iter_mut().for_each(|share| share.shrink_to(bytes));
-    log.with_replicas(term.epoch, |all, voters| {
-        all.note_answer(voters, request.replica, (bytes, share), now)
-    });
+    let (to, now) = (request.replica, log.rt().monotonic());
+    log.with_replicas(term.epoch, |all, voters| all.note_answer(voters, to, reply.len(), share, now));
     Ok(Ok(reply))
 }
 
@@ -173,32 +170,16 @@ async fn wait_for_turn(
     Ok(Some(budget.take(ANSWER_BYTES_MAX).await))
 }
 
-/// A fetch that is refused here counts for nothing.
-fn admit(replicas: &mut Replicas, voters: &[ReplicaKey], request: &FetchRequest) -> Result<(), Refusal> {
-    if !replicas.admit(voters, request.replica) {
-        return Err(Refusal::DuplicateVoter);
-    }
-
-    if let Wanted::Records { position, high_watermark: NEW_VOTER } = request.wanted
-        && !replicas.confirm_for_new(voters, request.replica, position.end_offset)
-    {
-        return Err(Refusal::Unconfirmed);
-    }
-    Ok(())
-}
-
 /// A follower that begins a snapshot again after its last part may have found it damaged. The leader then reads the file, so that the log
 /// stops offering it. Otherwise a quorum that needs this follower would commit nothing, and never get a newer snapshot.
 async fn snapshot_part(
     term: &Term,
-    request: &FetchRequest,
+    replica: ReplicaKey,
     id: SnapshotId,
     position: u64,
     bytes_max: usize,
 ) -> Result<SnapshotBytes, SnapshotError> {
-    let replace_sent = |sent| {
-        term.log.with_replicas(term.epoch, |replicas, _| replicas.replace_sent(request.replica, sent))?
-    };
+    let replace_sent = |sent| term.log.with_replicas(term.epoch, |all, _| all.replace_sent(replica, sent))?;
 
     if position == 0 && replace_sent(None) == Some(id) {
         let mut reader = term.log.open_snapshot(id).await?;
@@ -220,7 +201,16 @@ fn count(term: &Term, request: &FetchRequest) -> Result<bool, Refusal> {
     };
     let (at, names_cluster) = (Some(term.log.now()), request.cluster.id.is_some());
     term.log.count_fetch(term.epoch, request.replica, position, |replicas, voters, is_prefix, leader_end| {
-        admit(replicas, voters, request)?;
+        // A fetch that is refused here counts for nothing.
+        if !replicas.admit(voters, request.replica) {
+            return Err(Refusal::DuplicateVoter);
+        }
+        if let Wanted::Records { position, high_watermark: NEW_VOTER } = request.wanted
+            && !replicas.confirm_for_new(voters, request.replica, position.end_offset)
+        {
+            return Err(Refusal::Unconfirmed);
+        }
+
         let report = Report { at, leader_end, names_cluster, ..report_of(request.wanted, is_prefix) };
         Ok(replicas.note(voters, request.replica, report))
     })

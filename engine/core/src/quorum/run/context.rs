@@ -81,10 +81,10 @@ impl<C: Calls> Context<C> {
     }
 
     /// The pause after a failure.
-    pub(super) async fn pause(&self, backoff: &mut Backoff, max: Duration) {
+    pub(super) async fn pause(&self, backoff: &mut Backoff) {
         // The calls of the program may always be ready at once.
         let_others_run().await;
-        self.sleep(backoff.pause(self.timers.retry_backoff, max)).await;
+        self.sleep(backoff.pause(self.timers.retry_backoff, self.timers.fetch_wait())).await;
     }
 
     pub(super) fn now(&self) -> Duration {
@@ -135,7 +135,7 @@ impl<C: Calls> Context<C> {
             loop {
                 match self.ask(to, request.clone(), limit.min(self.timers.request_timeout)).await {
                     Some(response) => return response,
-                    None => self.pause(&mut backoff, self.timers.fetch_wait()).await,
+                    None => self.pause(&mut backoff).await,
                 }
             }
         };

@@ -8,7 +8,7 @@ use super::context::{Calls, Context, first_of};
 use super::peers::Peer;
 use crate::error::EngineError;
 use crate::log::fetch::FetchAnswer;
-use crate::node::link::{FETCH_BYTES, Link};
+use crate::node::link::{Attempt, Link};
 use crate::quorum::follower::Follower;
 use crate::quorum::messages::{Answer, FetchReply, FetchRequest, Request, Response, Wanted};
 use crate::sync::backoff::Backoff;
@@ -22,7 +22,7 @@ use std::time::Duration;
 /// Fetches until the loop must end.
 pub(super) async fn follow(context: &Context<impl Calls>) -> EngineError {
     let member = &context.member;
-    let (mut follower, mut link) = (member.follower(), Link::new(member.is_voter(), &context.timers));
+    let (mut follower, mut link) = (member.follower(), Link::new(member.is_voter(), context.timers));
     loop {
         // A transfer ends with its leader, so nothing is lost if a new election cancels a write.
         let changed = member.election_changed(member.election()).map(|changed| changed.map(drop));
@@ -37,7 +37,7 @@ async fn fetch_always(
     follower: &mut Follower,
     link: &mut Link,
 ) -> Result<(), EngineError> {
-    let (mut source, mut backoff) = (context.member.leader_peer(), Backoff::default());
+    let mut source = context.member.leader_peer();
     loop {
         // The calls of the program may always be ready at once.
         let_others_run().await;
@@ -46,55 +46,48 @@ async fn fetch_always(
             None => find_leader(context).await?.0,
         };
 
-        let (is_served, bytes) =
-            first_of(fetch(context, follower, link, &peer), keep_contact(context)).await?;
-        if is_served {
+        if first_of(fetch(context, follower, link, &peer), keep_contact(context)).await? {
             context.restart_timer();
-            backoff.reset();
             source = Some(peer);
         } else {
-            // A node that can store nothing gets at most a few MiB in a second, also of a large batch.
-            let max = context.timers.fetch_wait().mul_f64((bytes as f64 / FETCH_BYTES as f64).max(1.0));
-            context.pause(&mut backoff, max).await;
+            context.sleep(link.pause()).await;
         }
     }
 }
 
-/// Returns true if the leader has served the request, and the bytes of the answer.
+/// True if the leader has served the request.
 async fn fetch(
     context: &Context<impl Calls>,
     follower: &mut Follower,
     link: &mut Link,
     to: &Peer,
-) -> Result<(bool, usize), EngineError> {
+) -> Result<bool, EngineError> {
     // This fails if the campaign beside it has just won, and after a close. Both end the fetches.
     let Ok(request) = follower.request() else { return pending().await };
-    let (bytes_max, since) = (link.bytes_max(context.member.fetch_limit(request.wanted)), context.now());
+    let (member, since) = (&context.member, context.now());
+    let (bytes_max, before) = (link.bytes_max(member.fetch_limit(request.wanted)), member.ends().durable_end);
+    let bytes_before = if let Wanted::Snapshot { position, .. } = request.wanted { position } else { 0 };
 
     let answer = ask(context, to, FetchRequest { bytes_max, ..request }, link.limit()).await;
-    let time = context.time_since(since);
+    let reply = answer.as_ref().and_then(|answer| answer.result.as_ref().ok());
+    let (time, bytes) = (context.time_since(since), reply.map_or(0, FetchReply::len));
+    let attempt = Attempt { bytes_max, time, bytes, bytes_before };
+
+    // A leader that is busy with other observers can hold its records back. That says nothing about the link.
+    let is_held_back = bytes == 0
+        && matches!(reply, Some(FetchReply::Log(FetchAnswer::Records { high_watermark, .. })) if *high_watermark > before);
     let Some(answer) = answer else {
-        link.fail(bytes_max, time);
-        return Ok((false, 0));
+        link.note_failure(attempt);
+        return Ok(false);
     };
 
-    let bytes = answer.result.as_ref().map_or(0, FetchReply::len);
-    let is_held_back = bytes == 0 && lacks_committed(&answer);
     let applied = follower.apply(answer).await;
     match applied {
-        Ok(true) if !is_held_back => link.succeed(bytes, time),
+        Ok(true) if !is_held_back => link.note_served(attempt, member.ends().durable_end != before),
         Ok(_) => {}
-        Err(_) => link.fail(bytes_max, Duration::ZERO),
+        Err(_) => link.note_discarded(attempt),
     }
-    Ok((applied.or_else(|error| context.tolerate("follow", error).map(|()| false))?, bytes))
-}
-
-/// A leader that is busy with other observers then sends no records, which says nothing about the link.
-fn lacks_committed(answer: &Answer<FetchRequest, FetchReply>) -> bool {
-    let Ok(FetchReply::Log(FetchAnswer::Records { high_watermark, .. })) = answer.result else {
-        return false;
-    };
-    matches!(answer.request.wanted, Wanted::Records { position, .. } if position.end_offset < high_watermark)
+    applied.or_else(|error| context.tolerate("follow", error).map(|()| false))
 }
 
 /// Runs beside one fetch and its write. An idle leader answers after one wait.
@@ -112,10 +105,10 @@ async fn keep_contact<T>(context: &Context<impl Calls>) -> Result<T, EngineError
 /// Probes each peer, with a back-off of its own, until one may serve this node. Also returns true if the leader
 /// of this node's epoch has answered.
 async fn find_leader(context: &Context<impl Calls>) -> Result<(Peer, bool), EngineError> {
-    let (member, wait) = (&context.member, context.timers.fetch_wait());
+    let member = &context.member;
     let (mut peers, mut backoff) = (member.other_peers(), Backoff::default());
     while peers.is_empty() {
-        context.pause(&mut backoff, wait).await;
+        context.pause(&mut backoff).await;
         peers = member.other_peers();
     }
 
@@ -137,7 +130,7 @@ async fn find_leader(context: &Context<impl Calls>) -> Result<(Peer, bool), Engi
             if let Some(moved) = member.leader_peer().filter(|leader| !peers.contains(leader)) {
                 return Ok((moved, false));
             }
-            context.pause(&mut backoff, wait).await;
+            context.pause(&mut backoff).await;
         }
         pending().await
     };
