@@ -11,10 +11,13 @@ use std::time::Duration;
 
 /// Anybody can send a fetch. With this many entries, a new observer still gets its answer, but no entry.
 const REPLICAS_MAX: usize = 4096;
-/// The answers to all observers that may be on their way at once.
-const OBSERVER_BYTES_MAX: usize = 32 << 20;
-/// What a slow link carries from one check to the next. With Kafka's timers, that is 1.4 Mbit/s.
-const BYTES_PER_CHECK: usize = 512 << 10;
+/// The limit for the [shares](Replicas::observer_bytes) of all observers.
+const OBSERVER_BYTES_MAX: usize = 64 << 20;
+/// A voter that restarts can fetch during two announcements that fail.
+const ANNOUNCEMENTS_UNTIL_WARNING: u32 = 3;
+/// What a link of 0.5 Mbit/s carries for sure from one check to the next, with Kafka's timers. Up to two thirds of
+/// its bytes are lost while the follower doubles its time limit.
+const BYTES_PER_CHECK: usize = 48 << 10;
 
 /// The replicas that have fetched in one epoch.
 #[derive(Debug)]
@@ -27,7 +30,8 @@ pub(crate) struct Replicas {
     fetches: u64,
     /// The voters are about to get directory ids; see [`Replicas::follow_upgrade`].
     is_upgrading: bool,
-    /// An answer to an observer has a share of it until the next fetch of that observer, or the next check.
+    /// A large answer to an observer has a share of it. The leader cannot see when that answer has arrived. So the
+    /// share ends with the next fetch of that observer, when it is silent, or when its time in transit is over.
     pub(crate) observer_bytes: Arc<Budget>,
 }
 
@@ -51,7 +55,7 @@ pub struct Replica {
     pub last_fetch_ms: Option<i64>,
     /// It has all records that the leader had at this time. An observer gets only the committed ones.
     pub last_caught_up_ms: Option<i64>,
-    /// This voter has not answered the last announcement at its stored address. If it fetches anyway, that
+    /// This voter has not accepted the last announcement at its stored address. If it fetches anyway, that
     /// address is probably wrong, and **the next election can fail**. Only `Member::run` finds this out.
     pub is_unreachable: bool,
 }
@@ -85,13 +89,18 @@ struct Progress {
     last: Report,
     /// Its last fetch or probe.
     heard: Option<Moment>,
-    /// When it got its last answer, and the time from the answer before that to its next fetch.
+    /// When it got the answer to its last fetch.
     answered_at: Option<Duration>,
     round_trip: Duration,
     share: Option<Share>,
-    /// For so many checks, the first answer with records since it has advanced can still be on a slow link.
+    /// The number of checks for which a large answer may still be in transit. A smaller answer lowers it, and
+    /// only progress renews it.
     checks_in_transit: Option<usize>,
     is_unreachable: bool,
+    /// The announcements in a row that have failed although it has fetched.
+    unanswered: u32,
+    /// The value of `last_fetch` after the last announcement.
+    fetch_at_announcement: u64,
     caught_up_ms: Option<i64>,
     /// It has come as a new voter, and has not sent a high watermark since.
     is_new: bool,
@@ -231,16 +240,20 @@ impl Replicas {
         share.iter_mut().for_each(|share| share.shrink_to(bytes));
         (progress.answered_at, progress.share) = (Some(at), share);
         if bytes > 0 {
-            progress.checks_in_transit.get_or_insert(bytes / BYTES_PER_CHECK);
+            let checks = bytes / BYTES_PER_CHECK;
+            progress.checks_in_transit = Some(checks.min(progress.checks_in_transit.unwrap_or(checks)));
         }
     }
 
-    /// Notes whether a voter has answered at its address. True if that has failed twice in a row, although it
-    /// has fetched in between.
+    /// Notes whether a voter has answered at its address. True if it keeps fetching, but never answers.
     pub(crate) fn note_announcement(&mut self, voter: ReplicaKey, is_answered: bool) -> bool {
         let Some(progress) = self.fetched.get_mut(&voter) else { return false };
-        let has_fetched = std::mem::take(&mut progress.has_fetched_since_announcement);
-        std::mem::replace(&mut progress.is_unreachable, !is_answered) && !is_answered && has_fetched
+        let fetch_before = std::mem::replace(&mut progress.fetch_at_announcement, progress.last_fetch);
+        let is_suspect = !is_answered && progress.last_fetch > fetch_before;
+
+        progress.is_unreachable = !is_answered;
+        progress.unanswered = if is_suspect { progress.unanswered.saturating_add(1) } else { 0 };
+        progress.unanswered >= ANNOUNCEMENTS_UNTIL_WARNING
     }
 
     /// The time that this replica has last needed from an answer to its next fetch.
@@ -380,7 +393,7 @@ impl Replicas {
                 (progress.directory_id, progress.new_since, progress.last.can_vote) = (None, None, false);
             }
 
-            progress.share = None;
+            progress.share.take_if(|_| progress.checks_in_transit == Some(0));
             progress.awaited_end.take_if(|_| progress.is_overdue);
             progress.is_overdue = progress.awaited_end.is_some();
             has_fetched || voters.contains(key)

@@ -240,7 +240,7 @@ impl MetadataDir {
     }
 
     /// Keeps the lock, but is no handle: another open waits for its drop.
-    pub(crate) fn for_lane(self) -> MetadataDir {
+    pub(crate) fn into_lock_only(self) -> MetadataDir {
         MetadataDir { inner: self.inner, held: Arc::default() }
     }
 }
@@ -264,7 +264,7 @@ impl DirInUse {
     }
 
     /// The close has begun. From now on, the handles of the log do not make another open fail.
-    pub(crate) fn release(&self) {
+    pub(crate) fn begin_close(&self) {
         *self.until_close.lock() = None;
     }
 }

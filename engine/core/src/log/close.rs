@@ -93,7 +93,7 @@ impl MetadataLog {
         if let Some(lease) = self.shared().lease.upgrade() {
             lease.drains();
         }
-        self.dir_in_use().release();
+        self.dir_in_use().begin_close();
 
         let (answer, closed) = oneshot();
         self.shared().log_queue.push_last(LogOp::Close { answer }).map(|()| closed)

@@ -45,7 +45,7 @@ impl MetadataLog {
         let mut opening = Opening(Arc::downgrade(&lease));
         let (answer, opened) = oneshot();
         let lane_dir = dir.path().to_path_buf();
-        let (in_use, dir) = (dir.hold(), dir.for_lane());
+        let (in_use, dir) = (dir.hold(), dir.into_lock_only());
         rt.spawn_busy_lane(
             LANE,
             &lane_dir,

@@ -20,7 +20,7 @@ pub(super) fn parse(list: &str) -> Vec<String> {
 }
 
 /// An error for each of these entries that Kafka refuses.
-pub(super) fn doubtful(servers: &[String], settings: &Settings) -> impl Iterator<Item = ConfigError> {
+pub(super) fn refused_by_kafka(servers: &[String], settings: &Settings) -> impl Iterator<Item = ConfigError> {
     let reason =
         "Each entry must have the form host:port, without a node id, and with one comma between two entries";
     let refused = servers.iter().filter(|entry| host_and_port(entry).is_none());

@@ -1,4 +1,4 @@
-//! The storage settings of a node, from its `server.properties`.
+//! The settings of a node, from its `server.properties`.
 //!
 //! This file reads the keys for identity, directories, quorum, and bootstrap, and `log_properties.rs` those of
 //! the metadata log. It checks the same rules between them as Kafka does before `kafka-storage` or a server
@@ -44,7 +44,7 @@ impl StaticVoter {
     }
 }
 
-/// The storage settings of a node.
+/// The settings of a node for its storage and its quorum.
 #[derive(Debug, Clone)]
 pub struct NodeConfig {
     roles: BTreeSet<ProcessRole>,

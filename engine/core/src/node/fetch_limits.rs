@@ -13,9 +13,9 @@ pub(super) const KEYS: [&str; 2] = [RECORDS, SNAPSHOT];
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct FetchLimits {
     /// `controller.quorum.fetch.max.bytes`.
-    pub(crate) records: Option<usize>,
+    records: Option<usize>,
     /// `controller.quorum.fetch.snapshot.max.bytes`.
-    pub(crate) snapshot: Option<usize>,
+    snapshot: Option<usize>,
 }
 
 #[cfg(feature = "loader")]
@@ -23,6 +23,10 @@ impl FetchLimits {
     pub(super) fn from_settings(settings: &Settings) -> FetchLimits {
         let limit = |key| read(settings, key).unwrap_or_default();
         FetchLimits { records: limit(RECORDS), snapshot: limit(SNAPSHOT) }
+    }
+
+    pub(crate) fn of(self, is_snapshot: bool) -> Option<usize> {
+        if is_snapshot { self.snapshot } else { self.records }
     }
 }
 

@@ -33,8 +33,9 @@ pub(crate) struct Attempt {
     pub(crate) bytes_max: usize,
     /// Until its answer or failure.
     pub(crate) time: Duration,
-    /// Those of the answer, and those that the node had of the same snapshot.
+    /// The bytes of the answer.
     pub(crate) bytes: usize,
+    /// The bytes that the node had of the same snapshot.
     pub(crate) bytes_before: u64,
 }
 
@@ -49,20 +50,20 @@ impl Link {
         self.bytes.min(configured.unwrap_or(usize::MAX))
     }
 
-    pub(crate) fn limit(&self) -> Duration {
+    pub(crate) fn timeout(&self) -> Duration {
         self.timers.request_timeout * self.timeouts.factor(LIMIT_FACTOR_MAX)
     }
 
-    /// The pause after a fetch that was not served.
-    pub(crate) fn pause(&mut self) -> Duration {
+    /// Counts a fetch that was not served, and returns the pause after it.
+    pub(crate) fn next_pause(&mut self) -> Duration {
         let factor = self.discarded.unwrap_or(0).div_ceil(FETCH_BYTES as u64).clamp(1, PAUSE_FACTOR_MAX);
-        self.failures.pause(self.timers.retry_backoff, self.timers.fetch_wait() * factor as u32)
+        self.failures.next_pause(self.timers.retry_backoff, self.timers.fetch_wait() * factor as u32)
     }
 
     /// No answer has come. A transport with a timeout of its own may have given up before the limit.
     pub(crate) fn note_failure(&mut self, attempt: Attempt) {
         self.shrink(attempt);
-        if attempt.time >= self.limit() / 2 {
+        if attempt.time >= self.timeout() / 2 {
             self.timeouts.fail();
         }
     }
@@ -73,7 +74,8 @@ impl Link {
         self.discarded = self.discarded.max(Some(attempt.reached()));
     }
 
-    /// An answer is quick in half the request timeout. After a full one, the next may take that long.
+    /// If an answer arrives within half the request timeout, the next fetch grows to the size that would need that
+    /// time.
     pub(crate) fn note_served(&mut self, attempt: Attempt, has_log_changed: bool) {
         let growth = (self.timers.request_timeout / 2).div_duration_f64(attempt.time).min(GROWTH_MAX);
         if growth >= 1.0 {
@@ -108,16 +110,38 @@ mod tests {
     }
 
     #[test]
+    fn timeouts_double_the_time_and_shrink_the_size_until_a_quick_answer() {
+        let mut link = Link::new(true, Timers::default());
+        let attempt = |link: &Link, ms| {
+            let bytes_max = link.bytes_max(None);
+            Attempt { bytes_max, time: Duration::from_millis(ms), bytes: bytes_max, bytes_before: 0 }
+        };
+        let next = |link: &Link| (link.bytes_max(None) >> 10, link.timeout().as_secs());
+        assert_eq!(next(&link), (8192, 2));
+
+        for (ms, expected) in [(2000, (2048, 4)), (4000, (512, 8)), (5, (128, 8))] {
+            link.note_failure(attempt(&link, ms));
+            assert_eq!(next(&link), expected);
+        }
+        for (ms, expected) in [(3000, (128, 8)), (500, (256, 2)), (1, (2048, 2))] {
+            link.note_served(attempt(&link, ms), true);
+            assert_eq!(next(&link), expected);
+        }
+        link.note_discarded(attempt(&link, 1));
+        assert_eq!(next(&link), (512, 2));
+    }
+
+    #[test]
     fn the_pause_grows_while_a_snapshot_fails_at_the_same_place() {
         let mut link = Link::new(false, Timers::default());
         let mut pause_after_transfer = || {
             (0..3).for_each(|number| link.note_served(part(number << 20), false));
             link.note_discarded(part(3 << 20));
-            link.pause().as_millis()
+            link.next_pause().as_millis()
         };
         assert_eq!([(); 9].map(|()| pause_after_transfer()), [20, 40, 80, 160, 320, 640, 1280, 2000, 2000]);
 
         link.note_served(part(0), true);
-        assert_eq!(link.pause().as_millis(), 20);
+        assert_eq!(link.next_pause().as_millis(), 20);
     }
 }

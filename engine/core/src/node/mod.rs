@@ -234,7 +234,7 @@ impl Node {
         for error in fetch_limits::ignored(config.settings()) {
             tracing::warn!(target: target!(), "{error}; the node ignores this setting");
         }
-        for error in bootstrap_servers::doubtful(config.bootstrap_servers(), config.settings()) {
+        for error in bootstrap_servers::refused_by_kafka(config.bootstrap_servers(), config.settings()) {
             tracing::warn!(target: target!(), "{error}; the node uses the entry as it is, and may not reach that controller");
         }
 

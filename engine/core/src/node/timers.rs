@@ -32,7 +32,7 @@ pub struct Timers {
     /// leader that stops. After a timeout, the next fetch has twice the time.
     pub request_timeout: Duration,
     /// `controller.quorum.retry.backoff.ms`, 20 ms. The pause after a failed request. It doubles with each
-    /// failure in a row.
+    /// failure in a row, up to 500 ms, or up to 8 s after large answers that could not be stored.
     pub retry_backoff: Duration,
 }
 

@@ -24,6 +24,7 @@ impl Member {
     /// [`builder`](Member::builder).
     ///
     /// It waits for an earlier member of this process that was dropped, or whose start or close was dropped.
+    /// Without a close, each handle that is left, such as a `Commit`, keeps that member open.
     ///
     /// # Errors
     /// Those of [`Node::start`] and [`open`](Member::open).

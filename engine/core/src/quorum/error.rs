@@ -225,14 +225,14 @@ pub enum QuorumError {
     #[non_exhaustive]
     LeaderCannotStore { epoch: Epoch, write: Duration, dir: PathBuf },
     #[error(
-        "this node has stopped leading epoch {epoch}, because too few of the voters that fetch store the records below offset {end}; check their disks, and the errors of their fetches"
+        "this node has stopped leading epoch {epoch}, because too few of the voters that fetch store the records below offset {end}; check their disks, the bandwidth of their links, and the errors of their fetches"
     )]
     #[non_exhaustive]
     MajorityCannotStore { epoch: Epoch, end: Offset },
     #[error("this node runs already; call `run` only once at a time")]
     Running,
     #[error(
-        "no leader serves this observer; check that the voters run and have a leader, and that this node has their addresses"
+        "no leader serves this observer; check that the voters run and have a leader, that this node has their addresses, and the warnings about its requests"
     )]
     NoLeader,
     #[error("this node could not {step}, and tries again: {error:#}")]

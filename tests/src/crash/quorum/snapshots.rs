@@ -106,7 +106,8 @@ fn damage_file(node: &Node, disk: &SimDisk, id: SnapshotId) -> Option<()> {
             ("snapshot changed", disk.write(&path, &bytes))
         }
     };
-    done.expect("the file exists");
+    // A full disk can refuse the change.
+    done.or_else(|_| disk.remove_file(&path)).expect("the file exists");
     node.event(event, id);
     Some(())
 }

@@ -97,7 +97,7 @@ impl Member {
             self.check_may_lead_alone().await?;
         } else if let Some(write) = self.slow_write() {
             return self.lose(QuorumError::SlowDisk { write });
-        } else if self.inner.setbacks.lock().leaves_out_campaign(self.ends().high_watermark) {
+        } else if self.inner.setbacks.lock().skips_campaign(self.ends().high_watermark) {
             return self.lose(QuorumError::OthersFirst);
         }
 

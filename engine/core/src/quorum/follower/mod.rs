@@ -35,11 +35,6 @@ impl Member {
     pub fn follower(&self) -> Follower {
         Follower { member: self.clone(), transfer: None, heard: Arc::default() }
     }
-
-    pub(super) fn fetch_limit(&self, wanted: Wanted) -> Option<usize> {
-        let limits = self.inner.fetch_limits;
-        if matches!(wanted, Wanted::Records { .. }) { limits.records } else { limits.snapshot }
-    }
 }
 
 impl Follower {
@@ -55,14 +50,14 @@ impl Follower {
         let high_watermark =
             if is_marked_new { NEW_VOTER } else { high_watermark.unwrap_or(FetchAnswer::NO_HIGH_WATERMARK) };
         let records = Wanted::Records { position: durable, high_watermark };
-        let wanted = election.known_leader().and_then(|leader| self.next_part(leader)).unwrap_or(records);
+        let part = election.known_leader().and_then(|leader| self.next_part(leader));
         Ok(FetchRequest {
             cluster: self.member.cluster(),
             leader: election.leader,
             replica: self.member.key(),
             epoch: election.epoch,
-            wanted,
-            bytes_max: self.member.fetch_limit(wanted).unwrap_or(FETCH_BYTES),
+            wanted: part.unwrap_or(records),
+            bytes_max: self.member.inner.fetch_limits.of(part.is_some()).unwrap_or(FETCH_BYTES),
         })
     }
 

@@ -28,7 +28,7 @@ use std::time::Duration;
 /// Kafka's answer to a fetch with the id of the leader. `INVALID_REQUEST` would end the process of a Kafka node.
 const UNKNOWN_SERVER_ERROR: Refusal = Refusal::Code(-1);
 /// Such an answer to an observer needs no share.
-const SMALL_ANSWER_BYTES: usize = 32 << 10;
+const SMALL_ANSWER_BYTES: usize = 128 << 10;
 /// The longest delay of a new high watermark.
 const LINGER_MAX: Duration = Duration::from_millis(10);
 
@@ -37,7 +37,7 @@ impl Member {
     /// refused, and the answer names the leader. A fetch never changes the epoch. An observer gets only committed records.
     ///
     /// If there are no new records and no new high watermark, the answer waits for them until `timer` ends. Kafka waits for 500 ms. With
-    /// `async {}`, it does not wait. An observer that is far behind also waits for its turn.
+    /// `async {}`, it does not wait. An observer that is far behind also waits for its turn, and gets no records if `timer` ends first.
     ///
     /// # Errors
     /// The log is closed, or could not be read. Send no answer then.
@@ -104,7 +104,7 @@ async fn serve(
         Err(refusal) => return Ok(Err(refusal)),
     };
 
-    let turn = wait_for_turn(term, request, is_prefix, committed_before);
+    let turn = wait_for_news_and_share(term, request, is_prefix, committed_before);
     let (has_turn, share) = match select(pin!(turn), pin!(timer)).await {
         Either::Left((share, _)) => (true, share?),
         Either::Right(_) => (false, None),
@@ -132,7 +132,7 @@ async fn serve(
 }
 
 /// Waits for something to tell, and then for the share of an observer.
-async fn wait_for_turn(
+async fn wait_for_news_and_share(
     term: &Term,
     request: &FetchRequest,
     is_prefix: bool,
@@ -195,10 +195,7 @@ async fn snapshot_part(
 
 /// Notes the fetch, and commits what a majority now has. Returns true if the follower's log is a prefix of the leader's. Any other log counts as empty.
 fn count(term: &Term, request: &FetchRequest) -> Result<bool, Refusal> {
-    let position = match request.wanted {
-        Wanted::Records { position, .. } => Some(position),
-        Wanted::Snapshot { .. } => None,
-    };
+    let position = if let Wanted::Records { position, .. } = request.wanted { Some(position) } else { None };
     let (at, names_cluster) = (Some(term.log.now()), request.cluster.id.is_some());
     term.log.count_fetch(term.epoch, request.replica, position, |replicas, voters, is_prefix, leader_end| {
         // A fetch that is refused here counts for nothing.

@@ -29,7 +29,7 @@ use std::sync::Arc;
 /// majority of the voters, together with a record of this epoch.
 ///
 /// It ends when the node hears of a newer epoch, when a queued append fails, with [`resign`](Leadership::resign) or a failed
-/// [`check_quorum`](Leadership::check_quorum), and **when the last clone is dropped**. Its calls then fail with
+/// [check](Leadership::check_quorum) of its majority, and **when the last clone is dropped**. Its calls then fail with
 /// [`ErrorKind::LeadershipEnded`](crate::ErrorKind::LeadershipEnded).
 #[derive(Clone)]
 #[must_use = "a leadership that is dropped ends"]
@@ -157,7 +157,7 @@ impl Leadership {
     ///
     /// # Errors
     /// A record does not fit the [`image`](Leadership::image), such as a second topic with one name; a Kafka controller could not
-    /// replay it; it begins or ends a transaction; there is no [`room`](Leadership::room) (`Retry`); or the
+    /// replay it; it begins or ends a transaction; too much waits already (`Retry`: wait for [`room`](Leadership::room)); or the
     /// leadership is not [active](Leadership::activate). An append without a record is refused too. These
     /// refusals change nothing, and the leadership continues.
     #[doc(alias("propose"))]
@@ -186,7 +186,7 @@ impl Leadership {
     /// clients of such a leader wait for ever. An only voter passes each check.
     ///
     /// It fails if, since the last call or the election:
-    /// - no majority of the voters has fetched;
+    /// - no majority of the voters has sent a fetch;
     /// - one write of this node has been waiting for the disk, for at least half a second;
     /// - or, for as long, no majority has stored any of the records that wait.
     ///

@@ -3,6 +3,7 @@
 //! It does so if too few voters fetch, if too few of them store anything, or if one of its own writes lasts
 //! for a whole period. It would otherwise answer fetches from memory for ever. A period is the time from one
 //! check to the next, or more after [setbacks](crate::quorum::election::setbacks).
+//! Between the checks, the loop notices a silent majority (`watch_majority` in `run/leading.rs`).
 
 use super::leader_state::Checks;
 use super::term::Term;
@@ -20,7 +21,7 @@ impl Checks {
         let mut setbacks = member.inner.setbacks.lock();
         setbacks.note_check(ends.high_watermark, has_quick_commit);
         self.count += 1;
-        if self.count < setbacks.patience() {
+        if self.count < setbacks.time_factor() {
             return Ok(None);
         }
 

@@ -1,4 +1,4 @@
-//! Back pressure: the wait for room. `draft.rs` refuses an append without it.
+//! Back pressure: the wait for room. `draft.rs` refuses an append only at the limit of records, or if the queue is full.
 
 use super::leadership::Leadership;
 use crate::contents::log::Ends;
@@ -29,11 +29,11 @@ impl Leadership {
 
         loop {
             // The followers can commit a record before the sync of the leader, which alone frees the queue.
-            let (records, durable) =
+            let (by_records, by_bytes) =
                 self.with_draft(|draft| Ok((draft.commit_for_room(term), draft.backlog.end_for_room)))?;
-            let committed = records.max(durable);
+            let committed = by_records.max(by_bytes);
 
-            let has_room = |ends: Ends| ends.high_watermark >= committed && ends.durable_end >= durable;
+            let has_room = |ends: Ends| ends.high_watermark >= committed && ends.durable_end >= by_bytes;
             if has_room(term.log.ends()) {
                 return Ok(());
             }

@@ -76,7 +76,7 @@ impl<C: Calls> Context<C> {
         slept.await;
     }
 
-    pub(super) fn restart_timer(&self) {
+    pub(super) fn note_leader_heard(&self) {
         self.has_heard_leader.store(true, Ordering::Relaxed);
     }
 
@@ -84,7 +84,7 @@ impl<C: Calls> Context<C> {
     pub(super) async fn pause(&self, backoff: &mut Backoff) {
         // The calls of the program may always be ready at once.
         let_others_run().await;
-        self.sleep(backoff.pause(self.timers.retry_backoff, self.timers.fetch_wait())).await;
+        self.sleep(backoff.next_pause(self.timers.retry_backoff, self.timers.fetch_wait())).await;
     }
 
     pub(super) fn now(&self) -> Duration {
@@ -120,7 +120,7 @@ impl<C: Calls> Context<C> {
                 return Some(response);
             }
             Some(Err(reason)) => reason,
-            None => format!("timeout after {} ms", limit.as_millis()),
+            None => format!("timeout after {} ms; it is down, or the link is slow", limit.as_millis()),
         };
         if self.silent.lock().insert(to.clone()) {
             tracing::warn!(target: target!(), "no answer from {to}: {reason}");
@@ -129,7 +129,12 @@ impl<C: Calls> Context<C> {
     }
 
     /// Repeats the request after each failure, for at most `limit`.
-    pub(super) async fn insist(&self, to: &Peer, request: Request, limit: Duration) -> Option<Response> {
+    pub(super) async fn ask_with_retries(
+        &self,
+        to: &Peer,
+        request: Request,
+        limit: Duration,
+    ) -> Option<Response> {
         let mut backoff = Backoff::default();
         let attempts = async {
             loop {

@@ -19,38 +19,34 @@ use futures_util::future::{FutureExt, select_all};
 use std::future::pending;
 use std::time::Duration;
 
+const PROBES_BEFORE_GUESS: u32 = 5;
+
 /// Fetches until the loop must end.
 pub(super) async fn follow(context: &Context<impl Calls>) -> EngineError {
     let member = &context.member;
     let (mut follower, mut link) = (member.follower(), Link::new(member.is_voter(), context.timers));
     loop {
-        // A transfer ends with its leader, so nothing is lost if a new election cancels a write.
         let changed = member.election_changed(member.election()).map(|changed| changed.map(drop));
-        if let Err(error) = first_of(changed, fetch_always(context, &mut follower, &mut link)).await {
-            return error;
-        }
-    }
-}
+        let mut source = member.leader_peer();
+        let fetches = async {
+            loop {
+                // The calls of the program may always be ready at once.
+                let_others_run().await;
+                let peer =
+                    if let Some(peer) = source.take() { peer } else { find_leader(context).await?.peer };
 
-async fn fetch_always(
-    context: &Context<impl Calls>,
-    follower: &mut Follower,
-    link: &mut Link,
-) -> Result<(), EngineError> {
-    let mut source = context.member.leader_peer();
-    loop {
-        // The calls of the program may always be ready at once.
-        let_others_run().await;
-        let peer = match source.take() {
-            Some(peer) => peer,
-            None => find_leader(context).await?.0,
+                if first_of(fetch(context, &mut follower, &mut link, &peer), keep_contact(context)).await? {
+                    context.note_leader_heard();
+                    source = Some(peer);
+                } else {
+                    context.sleep(link.next_pause()).await;
+                }
+            }
         };
 
-        if first_of(fetch(context, follower, link, &peer), keep_contact(context)).await? {
-            context.restart_timer();
-            source = Some(peer);
-        } else {
-            context.sleep(link.pause()).await;
+        // A transfer ends with its leader, so nothing is lost if a new election cancels a write.
+        if let Err(error) = first_of(changed, fetches).await {
+            return error;
         }
     }
 }
@@ -64,14 +60,14 @@ async fn fetch(
 ) -> Result<bool, EngineError> {
     // This fails if the campaign beside it has just won, and after a close. Both end the fetches.
     let Ok(request) = follower.request() else { return pending().await };
-    let (member, since) = (&context.member, context.now());
-    let (bytes_max, before) = (link.bytes_max(member.fetch_limit(request.wanted)), member.ends().durable_end);
-    let bytes_before = if let Wanted::Snapshot { position, .. } = request.wanted { position } else { 0 };
+    let (member, since, before) = (&context.member, context.now(), context.member.ends().durable_end);
+    let part = if let Wanted::Snapshot { position, .. } = request.wanted { Some(position) } else { None };
+    let bytes_max = link.bytes_max(member.inner.fetch_limits.of(part.is_some()));
 
-    let answer = ask(context, to, FetchRequest { bytes_max, ..request }, link.limit()).await;
+    let answer = ask(context, to, FetchRequest { bytes_max, ..request }, link.timeout()).await;
     let reply = answer.as_ref().and_then(|answer| answer.result.as_ref().ok());
     let (time, bytes) = (context.time_since(since), reply.map_or(0, FetchReply::len));
-    let attempt = Attempt { bytes_max, time, bytes, bytes_before };
+    let attempt = Attempt { bytes_max, time, bytes, bytes_before: part.unwrap_or(0) };
 
     // A leader that is busy with other observers can hold its records back. That says nothing about the link.
     let is_held_back = bytes == 0
@@ -90,21 +86,26 @@ async fn fetch(
     applied.or_else(|error| context.tolerate("follow", error).map(|()| false))
 }
 
-/// Runs beside one fetch and its write. An idle leader answers after one wait.
+/// Runs beside one fetch and its write. An idle leader holds a fetch for one wait, so the first probe comes after two.
 async fn keep_contact<T>(context: &Context<impl Calls>) -> Result<T, EngineError> {
     context.sleep(context.timers.fetch_wait()).await;
     loop {
         context.sleep(context.timers.fetch_wait()).await;
-        if find_leader(context).await?.1 {
-            context.restart_timer();
+        if find_leader(context).await?.is_current_leader {
+            context.note_leader_heard();
         }
         let_others_run().await;
     }
 }
 
-/// Probes each peer, with a back-off of its own, until one may serve this node. Also returns true if the leader
-/// of this node's epoch has answered.
-async fn find_leader(context: &Context<impl Calls>) -> Result<(Peer, bool), EngineError> {
+struct Found {
+    peer: Peer,
+    /// The leader of this node's epoch has answered there. Otherwise only a fetch can tell.
+    is_current_leader: bool,
+}
+
+/// Probes each peer, with a back-off of its own, until one may serve this node.
+async fn find_leader(context: &Context<impl Calls>) -> Result<Found, EngineError> {
     let member = &context.member;
     let (mut peers, mut backoff) = (member.other_peers(), Backoff::default());
     while peers.is_empty() {
@@ -112,23 +113,29 @@ async fn find_leader(context: &Context<impl Calls>) -> Result<(Peer, bool), Engi
         peers = member.other_peers();
     }
 
+    // With Kafka's protocol, a bootstrap server does not name itself. If the leader's own address stays silent,
+    // each such server gets its chance, and not only the nearest one.
+    let guesses = |sender: Leader, backoff: Backoff| {
+        sender.node.0 < 0
+            && backoff.failures() >= PROBES_BEFORE_GUESS
+            && member.log().rt().random().is_multiple_of(2)
+    };
     let probe_always = async |to: &Peer| {
         let (mut follower, mut backoff) = (member.follower(), Backoff::default());
         while let Ok(request) = follower.request() {
             if let Some(answer) = ask(context, to, probe(request), context.timers.request_timeout).await {
-                // The answer of a Kafka at a bootstrap address does not name its sender.
-                let leads = answer.leader.is_some_and(|leader| leader == answer.from || answer.from.0 < 0);
                 let sender = Leader { node: answer.from, epoch: answer.epoch };
-                match follower.apply(answer).await {
-                    Ok(_) if leads => {
-                        return Ok((to.clone(), member.election().known_leader() == Some(sender)));
-                    }
-                    Ok(_) => {}
-                    Err(error) => context.tolerate("follow", error)?,
+                let may_lead =
+                    answer.leader.is_some_and(|leader| leader == sender.node || guesses(sender, backoff));
+                if let Err(error) = follower.apply(answer).await {
+                    context.tolerate("follow", error)?;
+                } else if may_lead {
+                    let is_current_leader = member.election().known_leader() == Some(sender);
+                    return Ok(Found { peer: to.clone(), is_current_leader });
                 }
             }
-            if let Some(moved) = member.leader_peer().filter(|leader| !peers.contains(leader)) {
-                return Ok((moved, false));
+            if let Some(peer) = member.leader_peer().filter(|moved| !peers.contains(moved)) {
+                return Ok(Found { peer, is_current_leader: false });
             }
             context.pause(&mut backoff).await;
         }
@@ -153,12 +160,6 @@ async fn ask(
         return None;
     };
 
-    let member = &context.member;
-    if let Some(node) = answer.leader.filter(|_| !endpoints.is_empty())
-        && answer.epoch >= member.election().epoch
-        && member.admit_sender(&answer).is_ok()
-    {
-        member.inner.contact.lock().told = Some((Leader { node, epoch: answer.epoch }, endpoints));
-    }
+    context.member.note_leader_endpoints(&answer, endpoints);
     Some(answer)
 }

@@ -1,7 +1,7 @@
 //! The timer and the campaigns of a node that does not lead. Its fetches continue meanwhile.
 //!
-//! The timer begins again when the leader serves a fetch or [shows that it is alive](super::fetching), and when the election of the node changes. A
-//! repeated announcement does not count, because the node may be unable to fetch from its sender.
+//! The timer begins again when the leader serves a fetch, when it answers a probe during a long one, and when the
+//! election changes. A repeated announcement does not count, because the node may be unable to fetch from its sender.
 
 use super::context::{Calls, Context, first_of};
 use super::fetching;
@@ -94,7 +94,7 @@ async fn campaign(context: &Context<impl Calls>, limit: Duration) -> Result<Opti
 
     let elected = member.campaign(|request| async move {
         let voter = member.voter_peer(request.voter.id).ok_or(())?;
-        let response = context.insist(&voter, Request::Vote(request), limit).await;
+        let response = context.ask_with_retries(&voter, Request::Vote(request), limit).await;
         if let Some(Response::Vote(answer)) = response { Ok(answer) } else { Err(()) }
     });
     elected.await.or_else(|error| context.tolerate_as_leader("campaign", error).map(|()| None))

@@ -88,8 +88,7 @@ async fn keep_followers(context: &Context<impl Calls>, leadership: &Leadership) 
     }
 }
 
-/// As in Kafka, the time of a check counts from the last fetch of a majority. The checks would take up to twice
-/// as long.
+/// As in Kafka, this counts from the last fetch of a majority. The checks alone would need up to two periods.
 async fn watch_majority(context: &Context<impl Calls>, leadership: &Leadership) -> EngineError {
     let (period, since) = (context.timers.check_period(), context.now());
     loop {
@@ -100,7 +99,7 @@ async fn watch_majority(context: &Context<impl Calls>, leadership: &Leadership) 
             Err(ended) => return ended,
         };
 
-        let limit = period * context.member.inner.setbacks.lock().patience();
+        let limit = period * context.member.inner.setbacks.lock().time_factor();
         if silence >= limit {
             return leadership.step_down(QuorumError::NoMajority { epoch: leadership.epoch() });
         }
@@ -113,7 +112,7 @@ async fn announce(context: &Context<impl Calls>, leadership: &Leadership, voter:
     let Some(peer) = member.voter_peer(to) else { return };
     let request = leadership.announcement(voter);
     let endpoints = member.endpoints_of_leader(request.leader);
-    let answer = match context.insist(&peer, Request::BeginEpoch(request, endpoints), limit).await {
+    let answer = match context.ask_with_retries(&peer, Request::BeginEpoch(request, endpoints), limit).await {
         Some(Response::BeginEpoch(answer)) => Some(answer),
         _ => None,
     };

@@ -29,8 +29,7 @@ impl Member {
     ///
     /// - `send` carries a request to a [`Peer`], and returns its response. It needs no timeout and no retry.
     ///   Several of its futures can run at once, also for one peer. **The loop may drop them at any time**,
-    ///   so never reuse a connection whose response was not read. A small request must not wait behind a large
-    ///   response.
+    ///   so never reuse a connection whose response was not read. None must wait behind a large response.
     /// - `sleep` is that of your runtime, such as `tokio::time::sleep`. The times are the
     ///   [`Timers`](crate::node::Timers) of the configuration.
     /// - After `stop`, a leader waits for its last commit, and hands over. Keep answering requests until
@@ -69,9 +68,8 @@ impl Member {
 
     /// Answers a request of another node, in any role. What the response promises is durable.
     ///
-    /// A fetch waits for new records for up to 500 ms, with `sleep`. So answer requests concurrently, for
-    /// example with one task for each connection. A response has at most 8 MiB of records, or one larger
-    /// batch.
+    /// A fetch [waits](Member::answer_fetch) for up to 500 ms, with `sleep`. So answer requests concurrently, for
+    /// example with one task for each connection. A response has at most 8 MiB of records, or one larger batch.
     ///
     /// # Errors
     /// The log is closed, or its disk has failed. Send no response then, and close the connection.

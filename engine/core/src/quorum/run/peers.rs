@@ -53,6 +53,13 @@ impl Member {
         peers
     }
 
+    pub(super) fn note_leader_endpoints<R, T>(&self, answer: &Answer<R, T>, endpoints: Vec<Endpoint>) {
+        let Some(node) = answer.leader.filter(|_| !endpoints.is_empty()) else { return };
+        if answer.epoch >= self.election().epoch && self.admit_sender(answer).is_ok() {
+            self.inner.contact.lock().told = Some((Leader { node, epoch: answer.epoch }, endpoints));
+        }
+    }
+
     pub(super) fn endpoints_for_refusal(&self, answer: &Answer<FetchRequest, FetchReply>) -> Vec<Endpoint> {
         let (Err(_), Some(node)) = (&answer.result, answer.leader) else { return Vec::new() };
         self.endpoints_of_leader(Leader { node, epoch: answer.epoch })

@@ -3,10 +3,12 @@
 use super::Running;
 use crate::member::nodes::*;
 use crate::support::Place;
+use futures_util::FutureExt;
 use kraftlog::codecs::metadata::ConfigRecord;
 use kraftlog::node::NodeConfigBuilder;
 use kraftlog::prelude::*;
-use kraftlog::quorum::Request;
+use kraftlog::quorum::{QuorumError, Request};
+use kraftlog::{EpochEnd, FetchAnswer, Isolation};
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::atomic::Ordering;
@@ -160,13 +162,33 @@ fn a_broker_behind_a_slow_link_gets_small_batches_a_large_one_and_a_snapshot() {
 
 #[test]
 fn a_batch_that_needs_many_timeouts_on_the_links_to_all_followers_is_committed_without_an_election() {
+    // The two followers share the bandwidth. With 126, each has half a Mbit/s.
+    for (bandwidth, bytes) in [(1000, 6 * MIB), (500, MIB), (126, 256 * KIB), (126, MIB), (126, 7 * MIB)] {
+        let quorum = three_voters();
+        quorum.run(async {
+            let (_, leadership) = quorum.settled().await;
+            quorum.bandwidth.set(bandwidth);
+
+            let transfer_ms = (2 * bytes / bandwidth) as u64;
+            quorum.timeout(3 * transfer_ms, commit_batches(&leadership, 1, bytes, false)).await.unwrap();
+            assert!(quorum.nodes.iter().all(|node| node.election().epoch == leadership.epoch()));
+        });
+    }
+}
+
+#[test]
+fn a_leader_whose_records_never_arrive_steps_down_although_small_messages_pass() {
     let quorum = three_voters();
     quorum.run(async {
-        let (_, leadership) = quorum.settled().await;
-        quorum.bandwidth.set(1000);
+        let (leader, leadership) = quorum.settled().await;
+        quorum.bandwidth.set(1);
+        for _ in 0..32 {
+            assert!(commit_batches(&leadership, 1, 32 * KIB, false).now_or_never().is_none());
+            quorum.nodes[leader].unchecked_log().flush().await.unwrap();
+        }
 
-        quorum.timeout(30_000, commit_batches(&leadership, 1, 6 * MIB, false)).await.unwrap();
-        assert!(quorum.nodes.iter().all(|node| node.election().epoch == leadership.epoch()));
+        quorum.timeout(10_000, leadership.ended()).await.unwrap();
+        assert!(matches!(quorum.nodes[leader].obstacle(), Some(QuorumError::MajorityCannotStore { .. })));
     });
 }
 
@@ -174,7 +196,7 @@ fn a_batch_that_needs_many_timeouts_on_the_links_to_all_followers_is_committed_w
 fn observers_that_catch_up_together_share_a_limit_and_leave_the_voters_their_leader() {
     for (count, bytes, is_compacted) in [(1, 2 * MIB, false), (8, 256 * KIB, true)] {
         let (mut quorum, end) = filled(count, bytes, is_compacted);
-        let brokers = Vec::from_iter((0..40).map(|_| add_broker(&mut quorum, |config| config)));
+        let brokers = Vec::from_iter((0..60).map(|_| add_broker(&mut quorum, |config| config)));
 
         quorum.bandwidth.set(20_000);
         quorum.run(async {
@@ -186,10 +208,72 @@ fn observers_that_catch_up_together_share_a_limit_and_leave_the_voters_their_lea
             }
         });
         assert!(
-            (20 * MIB..34 * MIB).contains(&quorum.bytes_on_way_max.get()),
+            (40 * MIB..72 * MIB).contains(&quorum.bytes_on_way_max.get()),
             "{:?}",
             quorum.bytes_on_way_max
         );
+    }
+}
+
+#[test]
+fn observers_that_vanish_with_the_whole_limit_delay_only_large_answers_until_they_are_forgotten() {
+    let (mut quorum, end) = filled(1, 7 * MIB, false);
+    let [current, late] = [(); 2].map(|()| add_broker(&mut quorum, |config| config));
+
+    quorum.reset_if(|from, _, _| from == 4);
+    quorum.run(async {
+        let (leader, leadership) = quorum.settled().await;
+        catches_up(&quorum, &current, end, 1000).await;
+
+        // Each of them gets the large batch, and never fetches again.
+        let leader = &quorum.nodes[leader];
+        let request = current.follower().request().unwrap();
+        let last = leader.unchecked_log().read(end - 1, Isolation::Committed, 1).await.unwrap();
+        let position = EpochEnd { epoch: Epoch(1), end_offset: last.start };
+        let wanted = Wanted::Records { position, high_watermark: Offset::ZERO };
+        let gets_records = async |id| {
+            let request = FetchRequest {
+                replica: ReplicaKey { id: NodeId(id), ..request.replica },
+                wanted,
+                ..request.clone()
+            };
+            let reply = leader.answer_fetch(request, quorum.sleep(1)).await.unwrap().result;
+            matches!(reply, Ok(FetchReply::Log(FetchAnswer::Records { bytes, .. })) if !bytes.is_empty())
+        };
+        for id in 200..209 {
+            assert!(gets_records(id).await);
+        }
+        assert!(!gets_records(209).await);
+
+        let end = commit_batches(&leadership, 1, 64 * KIB, false).await;
+        catches_up(&quorum, &current, end, 10).await;
+        quorum.reset_if(|_, _, _| false);
+        catches_up(&quorum, &late, end, 7000).await;
+    });
+}
+
+#[test]
+fn a_node_finds_its_leader_again_among_bootstrap_servers_that_do_not_name_themselves() {
+    // With only the aliases, the leader is not at the address that the others name.
+    for has_only_aliases in [false, true] {
+        let mut quorum = three_voters();
+        let place = quorum.place.another();
+        let config = NodeConfig::builder(NodeId(100), place.path()).broker();
+        let config = (1..=3).fold(config, |config, id| config.bootstrap_server("alias", id));
+        let broker = formatted(&place, FormatRequest::new(config.build().unwrap(), CLUSTER));
+        quorum.nodes.push(broker.clone());
+
+        let _leadership = quorum.place.run(lead(&quorum.nodes[2], &[&quorum.nodes[0], &quorum.nodes[1]]));
+        quorum.refuses_brokers.set(has_only_aliases);
+        let seen = watch_broker(&quorum, |number| number == 3);
+        quorum.run(async {
+            for _ in 0..5 {
+                quorum.commit_within(10).await;
+                let end = quorum.nodes[2].ends().high_watermark;
+                catches_up(&quorum, &broker, end, if has_only_aliases { 30_000 } else { 100 }).await;
+            }
+        });
+        assert!(seen.borrow().len() > 3);
     }
 }
 
@@ -230,5 +314,15 @@ fn a_commit_after_a_commit_takes_one_round_trip() {
             quorum.sleep(1).await;
         }
         assert!(quorum.now_ms() - since_ms < 20 * 23);
+    });
+}
+
+#[test]
+fn on_a_short_link_the_followers_hear_of_a_commit_at_once() {
+    let quorum = Running::new(1, 3);
+    quorum.run(async {
+        let end = commit_batches(&quorum.settled().await.1, 1, 16 * KIB, false).await;
+        quorum.sleep(3).await;
+        assert!(quorum.nodes.iter().all(|node| node.ends().high_watermark == end));
     });
 }

@@ -48,6 +48,8 @@ pub(super) struct Running {
     /// This node sends and gets nothing.
     pub(super) cut_off: Cell<Option<usize>>,
     pub(super) fetches: Cell<u64>,
+    /// The usual addresses refuse the connections of a broker.
+    refuses_brokers: Cell<bool>,
     /// Half a round trip.
     way_ms: Cell<u64>,
     /// Bytes in a millisecond, which all answers share equally. 0 is no limit.
@@ -82,6 +84,7 @@ impl Running {
             obstacles: RefCell::default(),
             cut_off: Cell::new(None),
             fetches: Cell::new(0),
+            refuses_brokers: Cell::new(false),
             way_ms: Cell::new(1),
             bandwidth: Cell::new(0),
             transfers: RefCell::default(),
@@ -147,20 +150,30 @@ impl Running {
         }
     }
 
+    /// `alias:N` is another address of node N. As with Kafka's protocol, its answers do not name their sender.
+    /// They come sooner than those of the usual address.
     async fn send(&self, from: usize, peer: Peer, request: Request) -> Result<Response, String> {
         self.obstacles.borrow_mut().extend(self.nodes[from].obstacle());
         self.fetches.set(self.fetches.get() + u64::from(matches!(request, Request::Fetch(_))));
 
         let listens = |node: &Member| node.endpoints().iter().any(|own| own.address() == peer.address);
         let to = self.nodes.iter().position(|node| listens(node) && peer.id.is_none_or(|id| id == node.id()));
-        let to = to.ok_or("connection refused")?;
+        let to = to.filter(|_| !self.refuses_brokers.get() || self.nodes[from].is_voter());
+        let alias = peer.address.strip_prefix("alias:").map(|port| port.parse::<usize>().unwrap() - 1);
+        let to = to.or(alias).ok_or("connection refused")?;
 
         if self.resets.borrow_mut()(from, to, &request) {
             return Err("connection reset".to_owned());
         }
 
-        self.travel(from, to).await;
-        let response = self.nodes[to].answer(request, |time| self.place.rt.sleep(time)).await;
+        if alias.is_none() {
+            self.travel(from, to).await;
+        }
+        let mut response = self.nodes[to].answer(request, |time| self.place.rt.sleep(time)).await;
+        if let (Some(_), Ok(Response::Fetch(answer, _))) = (alias, &mut response) {
+            answer.from = NodeId(-1);
+        }
+
         self.transfer(response.as_ref().map_or(0, bytes_of)).await;
         self.travel(to, from).await;
         response.map_err(|error| error.to_string())

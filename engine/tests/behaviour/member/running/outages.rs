@@ -6,7 +6,9 @@ use super::{Delay, Running};
 use crate::member::nodes::*;
 use crate::support::seeds;
 use futures_util::future::{join_all, select};
-use kraftlog::quorum::Request;
+use kraftlog::EpochEnd;
+use kraftlog::prelude::*;
+use kraftlog::quorum::{Refusal, Request};
 use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::future::pending;
@@ -147,7 +149,7 @@ fn a_voter_that_fetches_but_does_not_answer_at_its_address_is_shown_until_it_is_
 
             for (endpoints, expected) in [(typo, vec![voter.key()]), (voter.endpoints(), vec![])] {
                 leadership.update_voter(voter.key(), endpoints).unwrap().committed().await.unwrap();
-                quorum.sleep(4000).await;
+                quorum.sleep(5000).await;
                 assert_eq!(unreachable(), expected);
             }
         })
@@ -155,4 +157,40 @@ fn a_voter_that_fetches_but_does_not_answer_at_its_address_is_shown_until_it_is_
 
     assert_eq!(warnings.matches("fetches, but does not answer").count(), 1, "{warnings}");
     assert!(warnings.contains(&format!("node {} at host:9183 fetches", wrong.get())), "{warnings}");
+}
+
+#[test]
+fn a_voter_that_comes_back_after_an_outage_is_not_taken_for_one_with_a_wrong_address() {
+    let quorum = Running::new(1, 3);
+    let _leadership = quorum.place.run(lead(&quorum.nodes[0], &[&quorum.nodes[1], &quorum.nodes[2]]));
+    let outages = async {
+        for tenths in 5..60 {
+            quorum.cut_off.set(Some(2));
+            quorum.sleep(tenths * 100).await;
+            quorum.cut_off.set(None);
+            quorum.sleep(3030).await;
+        }
+    };
+
+    let warnings = warnings_of(|| quorum.run(outages));
+    assert!(warnings.contains("no answer from node 3") && !warnings.contains("fetches, but"), "{warnings}");
+}
+
+#[test]
+fn a_probe_keeps_a_leader_only_if_it_comes_from_the_directory_of_the_voter() {
+    for is_voter in [true, false] {
+        let quorum = Running::new(1, 2);
+        let [one, two] = &quorum.nodes[..] else { unreachable!() };
+        let sender = if is_voter { two.clone() } else { voter(&quorum.place.another(), 2, 2) };
+        quorum.place.run(async {
+            let leadership = lead(one, &[two]).await;
+            leadership.check_quorum().unwrap();
+
+            let position = EpochEnd { epoch: Epoch::ZERO, end_offset: Offset::ZERO };
+            let wanted = Wanted::Records { position, high_watermark: Offset(-1) };
+            let probe = FetchRequest { epoch: Epoch::ZERO, wanted, ..sender.follower().request().unwrap() };
+            assert_eq!(one.answer_fetch(probe, async {}).await.unwrap().result, Err(Refusal::OldEpoch));
+            assert_eq!(leadership.check_quorum().is_ok(), is_voter);
+        });
+    }
 }
