@@ -59,12 +59,19 @@ impl Cluster {
         self.wait("end its calls after close", |_| {}, Node::has_ended)
     }
 
-    /// Frees the disks, and lets all nodes start.
+    /// Frees the disks, and lets all nodes start and write what they have queued.
     pub(super) fn settle(&mut self) -> Result<(), String> {
         self.world.setup.ids().for_each(|id| self.free_disk(id));
 
         // What the last faults have begun, such as a close or a resignation, needs this time.
-        self.wait_for_starts(TIMEOUT_MS)
+        self.wait_for_starts(TIMEOUT_MS)?;
+
+        // The ledger knows a change of the voters only when it is written, and a late lane may have a long queue.
+        for id in self.world.setup.ids() {
+            let is_idle = |node: &Node| node.id != id || node.member.metrics().oldest_write_age().is_zero();
+            self.wait("write its queue", Cluster::restart_closed, is_idle)?;
+        }
+        self.wait_for_starts(0)
     }
 
     pub(super) fn wait_for_starts(&mut self, ms_min: u64) -> Result<(), String> {
