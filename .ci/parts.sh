@@ -41,7 +41,7 @@ resource_of() { # NAME
 engine_parts() {
     part crash evening,more 6 "Power cuts in pairs of operations; injected mistakes" crashes
     part crash-short evening 6 "Every case of engine/tests/crash.rs" with KRAFTLOG_CRASHES=all optimized_test --test crash
-    part quorums evening,more 22 "5,000 histories of three and five nodes, 3,000 with lasting faults" crash --quorums 5000 --seed $((FIRST_SEED + 1))
+    part quorums evening,more 22 "5,000 histories of three and five nodes, 3,000 with lasting faults, 2,000 with a node that is behind" crash --quorums 5000 --seed $((FIRST_SEED + 1))
     part lost-disks evening,more 4 "1,500 histories in which voters lose their disks" engine_test 500 member::lost_disks
     part appends evening,more 3 "400 histories of valid and refused appends of a leader agree with a model" \
         engine_test 400 appends::histories
