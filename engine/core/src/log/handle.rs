@@ -180,7 +180,7 @@ use std::sync::Arc;
 ///
 /// ## Without a `Node`
 ///
-/// If your program manages `meta.properties` itself, open the log with [`MetadataDir::open`] and [`open`](Self::open). **Set
+/// If your program manages `meta.properties` itself, open the log with [`MetadataDir::open`](crate::MetadataDir::open) and [`open`](Self::open). **Set
 /// [`LogConfig::node_id`](crate::LogConfig::node_id)**: a voter of a static quorum looks like a node that is alone until its first election. Also set `role` for a broker,
 /// and `static_voters` for a static quorum.
 ///
