@@ -6,6 +6,7 @@ mod appends;
 mod cluster_id;
 mod configuration;
 mod elections;
+mod events;
 mod following;
 mod leading;
 mod lost_disks;

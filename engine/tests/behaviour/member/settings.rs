@@ -1,32 +1,12 @@
 //! The settings of the quorum, as people write them.
 
+use super::events::with_warnings;
 use super::nodes::*;
 use crate::support::Place;
 use kraftlog::io::sim::Latency;
 use kraftlog::prelude::*;
-use std::sync::{Arc, Mutex};
-use tracing::{Dispatch, Event, Level, Metadata, span};
 
 const SERVERS: &str = "controller.quorum.bootstrap.servers";
-
-#[derive(Default, Clone)]
-struct Warnings(Arc<Mutex<String>>);
-
-impl tracing::Subscriber for Warnings {
-    fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        *metadata.level() == Level::WARN && metadata.target() == "kraftlog::node"
-    }
-    fn event(&self, event: &Event<'_>) {
-        *self.0.lock().unwrap() += &format!("{event:?}\n");
-    }
-    fn new_span(&self, _: &span::Attributes<'_>) -> span::Id {
-        span::Id::from_u64(1)
-    }
-    fn record(&self, _: &span::Id, _: &span::Record<'_>) {}
-    fn record_follows_from(&self, _: &span::Id, _: &span::Id) {}
-    fn enter(&self, _: &span::Id) {}
-    fn exit(&self, _: &span::Id) {}
-}
 
 /// Starts a broker with these settings. Returns its bootstrap servers, and the warnings of its start.
 fn started(settings: &[(&str, &str)]) -> (Vec<String>, String) {
@@ -39,13 +19,10 @@ fn started(settings: &[(&str, &str)]) -> (Vec<String>, String) {
     ];
     let config = NodeConfig::from_properties(&broker.iter().chain(settings).copied().collect()).unwrap();
 
-    // With only one subscriber in the process, the thread of another test could disable an event for all.
-    let _second = Dispatch::new(Warnings::default());
-    let warnings = Warnings::default();
-    let node = tracing::subscriber::with_default(warnings.clone(), || start(&place, config));
+    let (node, warnings) = with_warnings(|target| target == "kraftlog::node", || start(&place, config));
 
     place.run(node.close()).unwrap();
-    (node.config().bootstrap_servers().to_vec(), warnings.0.lock().unwrap().clone())
+    (node.config().bootstrap_servers().to_vec(), warnings)
 }
 
 /// A broker never found its leader, because the program got the whole entry as the address.

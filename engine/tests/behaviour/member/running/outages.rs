@@ -1,8 +1,8 @@
 //! An outage lasts hardly longer than its cause, and costs little meanwhile. All times are simulated.
 
 use super::growth::grown;
-use super::warnings::warnings_of;
 use super::{Delay, Running};
+use crate::member::events::warnings_of;
 use crate::member::nodes::*;
 use crate::support::seeds;
 use futures_util::future::{join_all, select};

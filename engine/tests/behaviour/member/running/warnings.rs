@@ -2,37 +2,8 @@
 
 use super::Running;
 use super::growth::{grown, move_to};
+use crate::member::events::warnings_of;
 use crate::member::nodes::*;
-use std::sync::{Arc, Mutex};
-use tracing::{Dispatch, Event, Level, Metadata, span};
-
-#[derive(Default, Clone)]
-struct Warnings(Arc<Mutex<String>>);
-
-impl tracing::Subscriber for Warnings {
-    fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        *metadata.level() == Level::WARN && metadata.target().starts_with("kraftlog::quorum")
-    }
-    fn event(&self, event: &Event<'_>) {
-        *self.0.lock().unwrap() += &format!("{event:?}\n");
-    }
-    fn new_span(&self, _: &span::Attributes<'_>) -> span::Id {
-        span::Id::from_u64(1)
-    }
-    fn record(&self, _: &span::Id, _: &span::Record<'_>) {}
-    fn record_follows_from(&self, _: &span::Id, _: &span::Id) {}
-    fn enter(&self, _: &span::Id) {}
-    fn exit(&self, _: &span::Id) {}
-}
-
-pub(super) fn warnings_of(work: impl FnOnce()) -> String {
-    // With only one subscriber in the process, the thread of another test could disable an event for all.
-    let _second = Dispatch::new(Warnings::default());
-
-    let warnings = Warnings::default();
-    tracing::subscriber::with_default(warnings.clone(), work);
-    warnings.0.lock().unwrap().clone()
-}
 
 #[test]
 fn a_leader_warns_once_of_each_outage_of_a_voter() {
