@@ -70,8 +70,8 @@ impl Leadership {
     ///
     /// # Errors
     /// The registration of a broker or another controller does not include the level in its range of
-    /// `metadata.version`. `Retry` if this node has no [cluster id](crate::quorum::Member::cluster_id), or if there is no
-    /// [`room`](Leadership::room). The leadership is not active. These refusals change nothing.
+    /// `metadata.version`. `Retry` if this node has no [cluster id](crate::quorum::Member::cluster_id), or if too much waits
+    /// already; then wait for [`room`](Leadership::room). The leadership is not active. These refusals change nothing.
     #[doc(alias = "KIP-1262")]
     pub fn upgrade_to_cluster_id_record(&self) -> Result<Commit, EngineError> {
         let end = self.with_draft(|draft| self.append_cluster_id(draft))?;
