@@ -119,7 +119,7 @@ rescue_parts() {
         with FROZEN_SEED=$((FIRST_SEED + 1)) interop frozen '*' 4.4.0
     part frozen-old-faults rare 8 "200 frozen states find the false alarms of release 0.1.3" old_false_alarms_are_found
 
-    part rescued evening,more 12 "Kafka starts on 30 results of repair and restore" with_seeds 90 tests/start/rescued
+    part rescued evening,more 12 "Kafka starts on 30 results of repair and restore" with_seeds 90 operators/tests/start/rescued
     part config-verdicts evening 4 "Renews Kafka's verdicts on settings and on changes of dynamic configs" config_verdicts
     part start-verdicts rare 17 "Renews Kafka's verdicts on starts and repairs" start_verdicts
 }
@@ -153,7 +153,7 @@ observer_parts() {
     part soak-hour more 61 "An observer runs for an hour, and its disk space must stop growing" \
         with OBSERVE_SECONDS=3600 interop observe long-run 4.4.0
 
-    part client-verdicts evening 4 "Renews Kafka's verdicts on client files" with_checked_programs tests/clients/renew
+    part client-verdicts evening 4 "Renews Kafka's verdicts on client files" with_checked_programs operators/tests/clients/renew
     part authorizer-verdicts evening 1 "Renews the decisions of Kafka's authorizer" tests/authorizer/renew
 }
 
@@ -170,7 +170,7 @@ release_parts() {
     part platform-static rare 19 "The static program runs, and finds hosts by name" .ci/platform static
 
     part packages evening 31 "Installs the last commit from its packages and from git" .ci/packages
-    part alerts evening 1 "The alert rules, in promtool" with INTEROP_ONLY=alerts tests/interop/release 4.4.0
+    part alerts evening 1 "The alert rules, in promtool" with INTEROP_ONLY=alerts operators/tests/interop/release 4.4.0
     part release-x86_64 evening 112 "Makes and uses the archive, the Debian package, and the image" release x86_64 archive package container
     part release-aarch64 rare 68 "Makes the release for ARM, and uses the archive under qemu" release aarch64 aarch64
 }
@@ -247,7 +247,7 @@ old_rescues_are_found() {
     local old=$TARGET_DIR/old-rescues found
     build_old "$RELEASED_0_1_2" "$old"
 
-    TWIN_SEEDS=1 KRAFTLOG_BIN=$old/debug/kraftlog tests/interop/twin 4.4.0 | tee "$old/found" || true
+    TWIN_SEEDS=1 KRAFTLOG_BIN=$old/debug/kraftlog operators/tests/interop/twin 4.4.0 | tee "$old/found" || true
     ! grep -q '^skip' "$old/found" || return 0
     for found in 'aborted records:torn' 'aborted records:preallocated' 'missing records:quiet' 'replicas:replicated' 'search by time:short-segments'; do
         grep -qE "${found%:*} \[([^]]* )?${found#*:}[] ]" "$old/found" || failed "not found: $found"
@@ -331,12 +331,12 @@ raft_simulation() {
 }
 
 config_verdicts() {
-    tests/config-rules/renew
+    operators/tests/config-rules/renew
     test_crate kraftlog-cli --test behaviour -- check_start_settings:: broker_configs::
 }
 
 start_verdicts() {
-    may_skip tests/start/renew --all
+    may_skip operators/tests/start/renew --all
     test_crate kraftlog-cli --tests -- check_start damage_table verify::
 }
 
@@ -360,8 +360,8 @@ each_feature() { # PACKAGE FOLDER: prints `PACKAGE/`, and `PACKAGE/FEATURE` for 
 }
 
 release() { # ARCHITECTURE CASE...
-    # `release/make` replaces the files of its last run, and those in target/dist may be a real release.
+    # `operators/release/make` replaces the files of its last run, and those in target/dist may be a real release.
     export CARGO_TARGET_DIR=$TARGET_DIR/release-$1
-    release/make "$1"
-    INTEROP_ONLY="${*:2}" tests/interop/release 4.4.0
+    operators/release/make "$1"
+    INTEROP_ONLY="${*:2}" operators/tests/interop/release 4.4.0
 }

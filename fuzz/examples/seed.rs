@@ -106,7 +106,7 @@ fn main() {
 }
 
 fn credentials(seeds: &mut Seeds) {
-    each_file(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/clients/keys"), &mut |path, bytes| {
+    each_file(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../operators/tests/clients/keys"), &mut |path, bytes| {
         seeds.add(
             if path.extension().is_some_and(|end| end == "jaas") { "jaas" } else { "key_store" },
             &bytes,
@@ -308,7 +308,7 @@ fn keep(seeds: &mut Seeds, machine: &Machine) {
 }
 
 fn responses(seeds: &mut Seeds) {
-    for line in include_str!("../../replica/exchanges/4.4.0.jsonl").lines() {
+    for line in include_str!("../../operators/replica/exchanges/4.4.0.jsonl").lines() {
         let exchange: serde_json::Value = serde_json::from_str(line).expect("a line of JSON");
         let hex = exchange["responseHex"].as_str().expect("a response");
         let byte = |at: usize| u8::from_str_radix(&hex[2 * at..][..2], 16).expect("two digits");

@@ -1,4 +1,4 @@
-//! `check-start` against the stored verdicts of Kafka's `KafkaConfig`. `tests/config-rules` has their format and origin.
+//! `check-start` against the stored verdicts of Kafka's `KafkaConfig`. `operators/tests/config-rules` has their format and origin.
 
 use super::check_start_table::prepared;
 use flate2::read::GzDecoder;
@@ -8,8 +8,8 @@ use kraftlog_io::{BackendChoice, PortableDisk, Rt, ThreadRt, rt};
 use kraftlog_tools::check::{Cause, Effect, Server, StartCheck};
 use std::path::Path;
 
-const VERDICTS: &[u8] = include_bytes!("../../../tests/config-rules/settings.txt.gz");
-const PROVIDED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/config-rules/provided");
+const VERDICTS: &[u8] = include_bytes!("../../../operators/tests/config-rules/settings.txt.gz");
+const PROVIDED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../operators/tests/config-rules/provided");
 const COUNT: usize = 2_000;
 
 #[test]

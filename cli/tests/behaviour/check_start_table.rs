@@ -1,13 +1,13 @@
-//! `kraftlog check-start` and a real Kafka get the same directories and configurations: those of `tests/start/table`.
+//! `kraftlog check-start` and a real Kafka get the same directories and configurations: those of `operators/tests/start/table`.
 
 use super::support::{Place, Ran};
 use serde_json::Value;
 use std::process::Command;
 
-pub(crate) const TABLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/start");
+pub(crate) const TABLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../operators/tests/start");
 const BINARY: &str = env!("CARGO_BIN_EXE_kraftlog");
 
-/// The configuration `c` and the directory `d` of a real Kafka, after these commands of `tests/start/prepare`.
+/// The configuration `c` and the directory `d` of a real Kafka, after these commands of `operators/tests/start/prepare`.
 pub(crate) fn prepared(commands: &str) -> Place {
     let place = Place::empty();
     let mut prepare = Command::new(format!("{TABLE}/prepare"));
@@ -46,14 +46,14 @@ fn the_verdict_is_that_of_a_real_kafka() {
     let [table, verdicts] =
         ["table", "verdicts"].map(|name| std::fs::read_to_string(format!("{TABLE}/{name}")).unwrap());
     let rows: Vec<&str> = table.lines().filter(|line| line.starts_with(char::is_alphabetic)).collect();
-    assert_eq!(rows.len() + 1, verdicts.lines().count(), "run tests/start/renew");
+    assert_eq!(rows.len() + 1, verdicts.lines().count(), "run operators/tests/start/renew");
     let mut wrong = Vec::new();
     for row in rows {
         let [name, expected, commands] = row.splitn(3, " | ").collect::<Vec<_>>()[..] else {
             panic!("{row}")
         };
         let stored = verdicts.lines().find_map(|line| line.strip_prefix(&format!("{name} | {commands} | ")));
-        let real = stored.unwrap_or_else(|| panic!("{name} has changed: run tests/start/renew"));
+        let real = stored.unwrap_or_else(|| panic!("{name} has changed: run operators/tests/start/renew"));
         let (place, args) = (prepared(commands), ["--for", "kafka", "--output", "json"]);
         let ran = if name.starts_with("access/") {
             check_as_user(&place, &args)

@@ -1,4 +1,4 @@
-//! `verify` and `repair` get each damage of `tests/start/damage`. A real Kafka has got the same directories before and after the repair.
+//! `verify` and `repair` get each damage of `operators/tests/start/damage`. A real Kafka has got the same directories before and after the repair.
 
 use super::check_start_table::{TABLE, prepared};
 use super::support::Place;
@@ -18,7 +18,7 @@ fn each_damage_is_named_and_then_repaired_with_an_undo_or_refused() {
     let kafka = |row: String| {
         let stored =
             verdicts.lines().find_map(|line| line.strip_prefix(&row)?.strip_prefix(" | ")?.split(' ').next());
-        stored.unwrap_or_else(|| panic!("run tests/start/renew for {row}"))
+        stored.unwrap_or_else(|| panic!("run operators/tests/start/renew for {row}"))
     };
     let lines = Vec::from_iter(table.lines().filter(|line| line.starts_with(char::is_alphabetic)));
     assert!(lines.len() >= 40);

@@ -1,4 +1,4 @@
-//! Identities and small files that look unusual, but on which Kafka starts. `tests/start/table` has its verdicts.
+//! Identities and small files that look unusual, but on which Kafka starts. `operators/tests/start/table` has its verdicts.
 
 use super::check_start_table::prepared;
 use super::support::{Place, Ran};

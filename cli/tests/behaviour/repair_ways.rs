@@ -1,4 +1,4 @@
-//! Follows each way that a refused `repair` prints. `tests/interop/repair` does that with a real Kafka for the ways that need one.
+//! Follows each way that a refused `repair` prints. `operators/tests/interop/repair` does that with a real Kafka for the ways that need one.
 
 use super::check_start_table::prepared;
 use super::members::{self, Quorum};

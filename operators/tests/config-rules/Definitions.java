@@ -13,13 +13,13 @@ import org.apache.kafka.common.config.ConfigException;
 import org.apache.kafka.server.config.DynamicBrokerConfig;
 import org.apache.kafka.server.config.DynamicConfig;
 
-/** Prints the table of the settings of Kafka's server. `tools/src/check/definitions.rs` explains and reads it. */
+/** Prints the table of the settings of Kafka's server. `operators/tools/src/check/definitions.rs` explains and reads it. */
 public final class Definitions {
     private static final Pattern RANGE = Pattern.compile("\\[([^,]+),\\.\\.\\.(?:,([^,]+))?](?: or (.+))?");
     private static final Pattern WORDS = Pattern.compile("(?:\\(case insensitive\\) )?\\[([\\w, ]+)]");
 
     public static void main(String[] arguments) {
-        System.out.println("# Written by tests/config-rules/renew from the ConfigDef of Apache Kafka 4.4.0.");
+        System.out.println("# Written by operators/tests/config-rules/renew from the ConfigDef of Apache Kafka 4.4.0.");
         for (ConfigKey key : all().values()) {
             List<String> row = new ArrayList<>(List.of(key.name, scope(key.name), key.type.name()));
             if (key.defaultValue instanceof Number) {

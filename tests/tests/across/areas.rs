@@ -5,16 +5,16 @@ use std::process::{Command, Output};
 
 #[test]
 fn a_file_has_its_closest_areas_and_a_folder_those_of_its_files() {
-    let absolute = root().join("backup/src/write/").display().to_string();
+    let absolute = root().join("operators/backup/src/write/").display().to_string();
 
     for (path, areas) in [
         ("engine/core/src/lane/patience.rs", "engine"),
-        ("tools/src/restore/error.rs", "rescue"),
-        ("tools/src", "backup observer rescue"),
+        ("operators/tools/src/restore/error.rs", "rescue"),
+        ("operators/tools/src", "backup observer rescue"),
         ("cli/src/commands/observe", "observer"),
-        ("backup", "backup rescue"),
-        ("replica/src/security/hooks.rs", "engine observer"),
-        ("deploy", "release"),
+        ("operators/backup", "backup rescue"),
+        ("operators/replica/src/security/hooks.rs", "engine observer"),
+        ("operators/deploy", "release"),
         (&absolute, "backup"),
         ("Cargo.lock", "backup engine observer release rescue"),
         ("engine/README.md", "none"),
@@ -40,7 +40,7 @@ fn the_areas_together_have_all_parts() {
         long(&["--list", "more"])
     );
 
-    let of_backup = long(&["--guards", "backup/src"]);
+    let of_backup = long(&["--guards", "operators/backup/src"]);
     assert!(of_backup.contains("\ns3 ") && !of_backup.contains("\ncrash "), "{of_backup}");
 }
 

@@ -107,7 +107,7 @@ fn value_of<'a>(key: &str, toml: &'a str) -> &'a str {
 #[test]
 fn the_checks_and_the_release_allow_the_same_licenses() {
     let of_checks = value_of("allow", include_str!("../../../deny.toml"));
-    let of_release = value_of("accepted", include_str!("../../../release/about.toml"));
+    let of_release = value_of("accepted", include_str!("../../../operators/release/about.toml"));
     assert_eq!(of_checks, of_release);
 }
 
@@ -145,8 +145,7 @@ fn the_documents_name_only_files_that_exist() {
     for document in documents {
         let text = std::fs::read_to_string(root.join(document)).expect("the document exists");
         let folders = [
-            "backup/", "cli/", "codecs/", "engine/", "image/", "io/", "tests/", "benches/", "fuzz/", "docs/",
-            "release/", "replica/", "deploy/", "tools/", ".ci/",
+            "cli/", "codecs/", "engine/", "image/", "io/", "operators/", "tests/", "benches/", "fuzz/", "docs/", ".ci/",
         ];
         for name in text
             .split(['`', '(', ')', ' ', ',', ';', '\n'])

@@ -1,11 +1,11 @@
-//! The files that operators copy from `deploy/`.
+//! The files that operators copy from `operators/deploy/`.
 
 use std::collections::BTreeMap;
 
 /// An operator saw: "I removed the `#` before the example, and the service wrote no backups."
 #[test]
 fn each_example_in_the_settings_of_the_service_counts_without_its_comment_sign() {
-    let lines = include_str!("../../../deploy/observer.env").lines();
+    let lines = include_str!("../../../operators/deploy/observer.env").lines();
     let examples: Vec<_> = lines.clone().filter_map(|line| assignment(line.strip_prefix("# ")?)).collect();
     assert!(examples.iter().any(|(_, value)| value.contains("--backup-to")), "{examples:?}");
 

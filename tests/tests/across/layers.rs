@@ -1,6 +1,6 @@
 //! The layers of each crate: a file imports only from its own layer and from those below it, and never in a circle.
 
-use crate::repository::root;
+use crate::repository::{files, root};
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -66,10 +66,10 @@ const LAYERS: [(&str, &[&str]); 9] = [
             "loom_models",
         ],
     ),
-    ("tools", &["plan_id", "offline", TOOLS]),
+    ("operators/tools", &["plan_id", "offline", TOOLS]),
     ("engine", &[]),
     (
-        "replica",
+        "operators/replica",
         &[
             "wire",
             "error changed",
@@ -82,7 +82,7 @@ const LAYERS: [(&str, &[&str]); 9] = [
         ],
     ),
     (
-        "backup",
+        "operators/backup",
         &[
             "error hash progress schedule",
             "keys name clock manifest line options source",
@@ -100,9 +100,9 @@ type Module = Vec<String>;
 
 #[test]
 fn each_crate_of_the_product_has_layers() {
-    for entry in std::fs::read_dir(root()).expect("the repository") {
-        let folder = entry.expect("an entry").path();
-        let manifest = std::fs::read_to_string(folder.join("Cargo.toml")).unwrap_or_default();
+    for file in files(&root(), "Cargo.toml") {
+        let folder = file.parent().expect("a folder");
+        let manifest = std::fs::read_to_string(&file).expect("text");
         if manifest.contains("[package]") && !manifest.contains("publish = false") {
             assert!(
                 LAYERS.iter().any(|(name, _)| folder.ends_with(name)),
@@ -139,7 +139,7 @@ fn each_layer_imports_only_from_those_below_it() {
 /// What two tools need goes below both.
 #[test]
 fn no_tool_imports_another_one() {
-    has_no_import_of_a_sibling("tools", |module| {
+    has_no_import_of_a_sibling("operators/tools", |module| {
         module.first().filter(|name| TOOLS.split(' ').any(|tool| tool == *name))
     });
 }
@@ -206,7 +206,7 @@ fn the_quorum_uses_only_the_named_steps_of_the_log() {
 
 #[test]
 fn offline_writes_nothing_and_the_tools_read_no_log_by_themselves() {
-    for (module, text) in sources_of("tools") {
+    for (module, text) in sources_of("operators/tools") {
         let banned: &[&str] = match module.first().map(String::as_str) {
             Some("offline") => &[
                 "OpenHow::Create",
@@ -263,7 +263,7 @@ fn the_crate_kraftlog_exports_each_public_name_of_the_engine_and_the_tools() {
         BTreeSet::from_iter(words.map(str::to_owned))
     };
 
-    let missing = &(&names("engine/core") | &names("tools")) - &names("engine");
+    let missing = &(&names("engine/core") | &names("operators/tools")) - &names("engine");
     assert_eq!(Vec::from_iter(missing), ["internal"]);
 }
 
@@ -278,12 +278,16 @@ fn only_the_tools_import_the_hidden_module() {
 
     let importers =
         LAYERS.iter().map(|(folder, _)| *folder).filter(|folder| sources_of(folder).values().any(imports_it));
-    assert_eq!(Vec::from_iter(importers), ["tools"]);
+    assert_eq!(Vec::from_iter(importers), ["operators/tools"]);
 }
 
 /// The text of each file, except files that have only tests.
 fn sources_of(folder: &str) -> BTreeMap<Module, String> {
     let top = root().join(folder).join("src");
+    if let Ok(only_file) = std::fs::read_to_string(top.with_file_name("lib.rs")) {
+        return BTreeMap::from([(Module::new(), only_file)]);
+    }
+
     let (mut sources, mut folders) = (BTreeMap::new(), vec![(top, Module::new())]);
     while let Some((folder, parent)) = folders.pop() {
         for entry in std::fs::read_dir(folder).expect("a folder") {

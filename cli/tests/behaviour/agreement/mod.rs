@@ -54,7 +54,7 @@
 //! # 4. After a success, the result is sound
 //!
 //! After exit code 0 with `--yes`, `verify --deep` says `sound`, `check-start` has no problem with a file of the log, a voter opens the
-//! result, and no batch is changed. A `restore` that has nothing to do may leave what a start corrects. `tests/start/rescued` starts Kafka on such results.
+//! result, and no batch is changed. A `restore` that has nothing to do may leave what a start corrects. `operators/tests/start/rescued` starts Kafka on such results.
 //! If a restore has reported lost records, the partitions that `check-start` names are moved away for that check.
 //!
 //! # 5. Stores and archives
@@ -81,7 +81,7 @@
 //! | `SEEDS` | one seed, or a range such as `0..10000`. Property 6 plays its first quarter |
 //! | `KRAFTLOG_BIN` | the binary, if not that of this build |
 //! | `AGREEMENT_KEEP` | a directory that gets, for the first seed of each broken rule, the files after the events and all output |
-//! | `AGREEMENT_RESCUED` | a directory that gets one result of each round that has one, for `tests/start/rescued` |
+//! | `AGREEMENT_RESCUED` | a directory that gets one result of each round that has one, for `operators/tests/start/rescued` |
 
 mod advice;
 mod batches;

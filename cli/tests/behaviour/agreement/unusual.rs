@@ -190,7 +190,7 @@ fn migrate(origin: &Origin, dice: &mut Dice) -> (Origin, String) {
     (rewritten, "the identity is that of a broker from ZooKeeper".to_owned())
 }
 
-/// As a tool of Windows leaves the files. Kafka reads them (`sound/crlf` in `tests/start/verdicts`).
+/// As a tool of Windows leaves the files. Kafka reads them (`sound/crlf` in `operators/tests/start/verdicts`).
 fn use_crlf(origin: &Origin, dice: &mut Dice) -> (Origin, String) {
     let all = [META, VOTE, EPOCHS, "partition.metadata", "-offset-checkpoint"];
     let names = if dice.one_in(2) { all.to_vec() } else { Vec::from_iter(dice.pick(&all)) };

@@ -1,4 +1,4 @@
-//! `backup`, `observe --backup-to`, and the commands that read archives and stores. A real cluster is in `tests/interop/drill`.
+//! `backup`, `observe --backup-to`, and the commands that read archives and stores. A real cluster is in `operators/tests/interop/drill`.
 
 mod commands;
 mod cost;

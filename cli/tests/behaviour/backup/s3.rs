@@ -18,7 +18,7 @@ impl Server {
     fn start() -> Server {
         let (dir, free) = (tempfile::tempdir().unwrap(), [(); 8].map(|()| listen()));
         let ports = free.map(|(listener, _)| listener.local_addr().unwrap().port().to_string());
-        let mut command = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/s3-server"));
+        let mut command = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../operators/tests/s3-server"));
         let process =
             command.arg(dir.path()).args(&ports).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
         let mut server = Server { process, address: format!("127.0.0.1:{}", ports[0]), _dir: dir };

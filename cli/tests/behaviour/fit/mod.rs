@@ -1,4 +1,4 @@
-//! A restore with the surveys of the brokers, on files that a test writes. `tests/interop/drill` has the same with a live Kafka.
+//! A restore with the surveys of the brokers, on files that a test writes. `operators/tests/interop/drill` has the same with a live Kafka.
 
 mod branches;
 mod closing;

@@ -1,4 +1,4 @@
-//! Each file of `tests/clients` has the stored verdict of Kafka's client, or says why it has another one.
+//! Each file of `operators/tests/clients` has the stored verdict of Kafka's client, or says why it has another one.
 
 use super::listener::{Listener, clients, key_file, table};
 use super::quorum::{Observing, listen, quorum_behind};
@@ -70,14 +70,14 @@ fn each_client_file_has_the_verdict_of_kafka() {
 
 #[test]
 fn the_manual_names_each_file_with_another_verdict() {
-    let manual = std::fs::read_to_string(clients().join("../../docs/differences.md")).unwrap();
+    let manual = std::fs::read_to_string(clients().join("../../../docs/differences.md")).unwrap();
     for row in table("verdicts.tsv") {
         let differs = header(&String::from_utf8_lossy(&file(&row[0])), "differs").is_some();
         assert_eq!(manual.contains(&format!("`{}`", row[0])), differs, "{}", row[0]);
     }
 }
 
-/// A revoked certificate was accepted, although this property was set. Java reads it once, so `tests/clients` cannot have it.
+/// A revoked certificate was accepted, although this property was set. Java reads it once, so `operators/tests/clients` cannot have it.
 #[test]
 fn the_check_for_revocation_is_refused_and_the_advice_connects_without_it() {
     let place = Place::empty();

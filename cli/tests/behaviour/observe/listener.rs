@@ -1,4 +1,4 @@
-//! TLS and SASL of a Kafka listener, in front of a leader that has neither. `tests/clients/renew` has the real ones.
+//! TLS and SASL of a Kafka listener, in front of a leader that has neither. `operators/tests/clients/renew` has the real ones.
 
 use kraftlog_codecs::cursor::{Put, Reader};
 use openssl::base64::{decode_block, encode_block};
@@ -22,10 +22,10 @@ const SALT: &[u8] = b"salt";
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 
 pub(super) fn clients() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/clients").canonicalize().unwrap()
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../operators/tests/clients").canonicalize().unwrap()
 }
 
-/// The rows of a table of `tests/clients`.
+/// The rows of a table of `operators/tests/clients`.
 pub(super) fn table(name: &str) -> Vec<Vec<String>> {
     let text = std::fs::read_to_string(clients().join(name)).unwrap();
     text.lines()

@@ -1,4 +1,4 @@
-//! `observe`, with a leader on the engine. Real Kafkas are in `tests/interop/observe`.
+//! `observe`, with a leader on the engine. Real Kafkas are in `operators/tests/interop/observe`.
 
 mod client_files;
 mod copy;

@@ -1,4 +1,4 @@
-//! `history`, `observe --sentences`, and `revert`. Real clusters are in `tests/interop/undo`.
+//! `history`, `observe --sentences`, and `revert`. Real clusters are in `operators/tests/interop/undo`.
 
 #[cfg(feature = "observe")]
 mod effects;

@@ -1,4 +1,4 @@
-//! Why a broker of Kafka 4.4 may refuse its dynamic configs. No I/O. `tests/config-rules` compares this with a real broker.
+//! Why a broker of Kafka 4.4 may refuse its dynamic configs. No I/O. `operators/tests/config-rules` compares this with a real broker.
 //!
 //! A broker leaves out a single value that its `ConfigDef` refuses. It checks all others together, on top of its file. If a check fails,
 //! it keeps running with its old values, and repeats the check with each later update.

@@ -3,7 +3,7 @@
 use super::jaas;
 use super::store::{self, Budget, StoreError};
 
-/// Those of most files in `tests/clients/keys`.
+/// Those of most files in `operators/tests/clients/keys`.
 const STORE_PASSWORD: &str = "store-secret";
 const KEY_PASSWORD: &str = "key-secret";
 

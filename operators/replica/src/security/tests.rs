@@ -1,4 +1,4 @@
-//! Real certificates are in `tests/clients`.
+//! Real certificates are in `operators/tests/clients`.
 
 use super::{ConnectionConfig, Credentials, JavaProperties, Sasl};
 use kraftlog_core::codecs::properties::Properties;

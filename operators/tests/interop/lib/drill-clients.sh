@@ -14,13 +14,13 @@ prepare_drills() {
 
 compile_ledger() { # JARS: once for each release and version of the sources; sets classpath
     local folder tmp
-    folder=$here/target/ledger/$version-$(cat "$here"/ledger/*.java | cksum | tr -d ' ')
+    folder=$here/target/ledger/$version-$(cat "$own_folder"/ledger/*.java | cksum | tr -d ' ')
     # Kafka's jars come first, because an archive of classes is valid only for the beginning of a class path.
     classpath=$1:$folder/classes
     [ ! -d "$folder" ] || return 0
     tmp=$folder.$$
     mkdir -p "$tmp/classes"
-    cp "$here"/ledger/*.java "$tmp/"
+    cp "$own_folder"/ledger/*.java "$tmp/"
     if [ "$line" != 4.4 ]; then
         rm "$tmp/ShareGroup.java"
         sed -i 's/utils\.internals\.Exit/utils.Exit/' "$tmp/Tools.java"

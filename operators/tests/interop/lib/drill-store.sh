@@ -35,7 +35,7 @@ start_store() {
     done
     unset "${!AWS_@}"
     export AWS_ACCESS_KEY_ID=test AWS_SECRET_ACCESS_KEY=test-secret AWS_ENDPOINT_URL=http://127.0.0.1:${ports[0]} NO_PROXY=127.0.0.1 no_proxy=127.0.0.1
-    start_program s3 "$root/tests/s3-server" "$cluster/s3" "${ports[@]}"
+    start_program s3 "$root/operators/tests/s3-server" "$cluster/s3" "${ports[@]}"
     age-keygen -o "$cluster/key" 2>/dev/null && recipient=$(age-keygen -y "$cluster/key") || return 1
     # The copy keeps only its newest snapshot.
     printf '%s\n' metadata.log.max.record.bytes.between.snapshots=3000 metadata.log.segment.ms=1000 metadata.max.retention.bytes=1 >"$cluster/observer.properties"

@@ -1,4 +1,4 @@
-# Sourced by ../observe: an observer backs up a quorum that looks like a newer Kafka through the proxy of ../driver/Proxy.java.
+# Sourced by ../observe: an observer backs up a quorum that looks like a newer Kafka through the proxy of tests/interop/driver/Proxy.java.
 # shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of the other files in this folder
 #
 # In the folder of the case:

@@ -130,10 +130,10 @@ check_alerts() {
         (cd "$work" && apt-get download prometheus && dpkg-deb -x prometheus_*.deb prometheus) >/dev/null 2>&1
     }
     [ -x "$promtool" ] || { missing="no promtool"; return 1; }
-    prints SUCCESS "$promtool" test rules "$here/alerts-test.yml" || return 1
+    prints SUCCESS "$promtool" test rules "$own_folder/alerts-test.yml" || return 1
     # As the comment in the rules says.
-    sed 's/ < 1$/ < 2/' "$root/deploy/alerts.yml" >"$work/alerts.yml"
-    cp "$here/alerts-two-observers-test.yml" "$work/"
+    sed 's/ < 1$/ < 2/' "$root/operators/deploy/alerts.yml" >"$work/alerts.yml"
+    cp "$own_folder/alerts-two-observers-test.yml" "$work/"
     prints SUCCESS "$promtool" test rules "$work/alerts-two-observers-test.yml" || return 1
     said="each condition of the rules fires in promtool"
 }

@@ -1,6 +1,6 @@
 //! What Kafka 4.4 allows as the value of one setting of its server.
 //!
-//! `tests/config-rules/renew` writes the table from Kafka's `ConfigDef`. A row has the key, its [`Scope`], its type, and then any of
+//! `operators/tests/config-rules/renew` writes the table from Kafka's `ConfigDef`. A row has the key, its [`Scope`], its type, and then any of
 //! `default=`, `min=`, `max=`, `also=` (a number outside of the range), `words=`, `any-case`, `not-empty`, `no-empty-entry`, and
 //! `merges-duplicates`. No class is loaded, so each name of a class is allowed.
 

@@ -21,7 +21,7 @@
 //! ```
 
 // `definitions` and `relations` have the settings that Kafka refuses at a start. In the repository,
-// `tests/config-rules` has Kafka's verdicts on them.
+// `operators/tests/config-rules` has Kafka's verdicts on them.
 
 mod access;
 mod addresses;

@@ -1,7 +1,7 @@
 //! The rules of Kafka 4.4 for values that its `ConfigDef` allows, most of them between two settings. The rules for listeners and the
 //! quorum are in `settings.rs`.
 //!
-//! Kafka has these as code, so no table can be made from them. `tests/config-rules` compares them with its verdicts.
+//! Kafka has these as code, so no table can be made from them. `operators/tests/config-rules` compares them with its verdicts.
 
 use super::addresses::map_entries;
 use kraftlog_codecs::properties::split_list;

@@ -1,4 +1,4 @@
-//! What a revert says about configs that a broker would refuse. `tests/config-rules` has the format and origin of Kafka's verdicts.
+//! What a revert says about configs that a broker would refuse. `operators/tests/config-rules` has the format and origin of Kafka's verdicts.
 
 use super::super::records::*;
 use super::effects::{HOUR, default, effects};
@@ -8,7 +8,7 @@ use kraftlog_image::{ConfigResource, Image, SnapshotLoader};
 use kraftlog_replica::revert::{Effect, Revert, Subject};
 use std::collections::BTreeMap;
 
-const VERDICTS: &[u8] = include_bytes!("../../../../../tests/config-rules/changes.txt.gz");
+const VERDICTS: &[u8] = include_bytes!("../../../../../operators/tests/config-rules/changes.txt.gz");
 const COUNT: usize = 1_000;
 const DAY: &str = "86400000";
 
