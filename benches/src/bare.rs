@@ -1,8 +1,7 @@
 //! The bare system calls that do the same work as kraftlog, for comparison.
 //!
 //! They use one thread, no checks, no queue, and buffers that are prepared before the measurement. So they
-//! show the cost of the file system and the disk. A file gets its space as one of [`Layout`] says; `direct.rs` has writes that do
-//! not use the page cache.
+//! show the cost of the file system and the disk. A file gets its space as one of [`Layout`] says.
 
 use crate::place::must;
 use kraftlog_io::buf::{PAGE_BYTES, skip_for};

@@ -1,7 +1,7 @@
 //! Compares kraftlog with the bare system calls that do the same work, on the same file system and in the
 //! same run.
 //!
-//! - [`bare`]: the system calls; [`direct`]: appends that do not use the page cache;
+//! - [`bare`]: the system calls;
 //! - [`subject`]: the log and the snapshots, used through the public API;
 //! - [`quorum`]: `Member`s in one process, with their clients;
 //! - [`pairs`], [`guard`]: how two sides are compared on a machine that runs other work;
@@ -24,8 +24,6 @@ pub mod clients;
 pub mod clock;
 pub mod cluster;
 pub mod crowd;
-#[cfg(target_os = "linux")]
-pub mod direct;
 pub mod guard;
 pub mod input;
 pub mod machine;

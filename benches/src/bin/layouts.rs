@@ -8,8 +8,6 @@
 //! several file systems.
 
 use kraftlog_benches::bare::{BareLog, Layout};
-#[cfg(target_os = "linux")]
-use kraftlog_benches::direct::DirectLog;
 use kraftlog_benches::guard::{Guard, MOVED};
 use kraftlog_benches::pairs::{self, Pairs};
 use kraftlog_benches::place::{self, must};
@@ -26,10 +24,8 @@ fn main() {
     if dirs.is_empty() {
         dirs.push(place::beside_program());
     }
-    println!(
-        "| file system | append | reserved file | growing file | zeroed blocks | zeroed blocks, direct writes |"
-    );
-    println!("| --- | ---: | ---: | ---: | ---: | ---: |");
+    println!("| file system | append | reserved file | growing file | zeroed blocks |");
+    println!("| --- | ---: | ---: | ---: | ---: |");
     for dir in dirs {
         let base = must(tempfile::tempdir_in(&dir), &dir);
         let mut guard = Guard::new(base.path());
@@ -41,42 +37,27 @@ fn main() {
 
 fn print_row(guard: &mut Guard, base: &Path, bytes: usize) {
     let mut reserved = Vec::new();
-    let mut value = |create: fn(&Path) -> Append| {
-        let (pairs, moved) = guard.watch_until_valid(|| compare(base, bytes, create));
+    let mut value = |layout| {
+        let (pairs, moved) = guard.watch_until_valid(|| compare(base, bytes, layout));
         reserved.push(pairs.theirs.wall.as_secs_f64() * 1e6);
         let note = if moved > MOVED { " (not valid: the speed of the disk changed)" } else { "" };
         format!("{:.2}{note}", pairs.ratio)
     };
-    let growing = value(|path| buffered(path, Layout::Growing));
-    let zeroed = value(|path| buffered(path, Layout::Zeroed));
-    #[cfg(not(target_os = "linux"))]
-    let direct = "not run";
-    #[cfg(target_os = "linux")]
-    let direct = value(|path| {
-        let mut log = DirectLog::create(path);
-        Box::new(move |bytes| log.append(bytes))
-    });
+    let growing = value(Layout::Growing);
+    let zeroed = value(Layout::Zeroed);
     let (name, reserved) = (must(FileSystem::at(base), base).name, pairs::median(reserved));
-    println!("| {name} | {bytes} B | {reserved:.0} us | {growing} | {zeroed} | {direct} |");
-}
-
-/// One durable append.
-type Append = Box<dyn FnMut(&[u8])>;
-
-fn buffered(path: &Path, layout: Layout) -> Append {
-    let mut log = BareLog::create(path, layout);
-    Box::new(move |bytes| log.append(bytes))
+    println!("| {name} | {bytes} B | {reserved:.0} us | {growing} | {zeroed} |");
 }
 
 /// Compares a file with one that is extended by `fallocate`.
-fn compare(base: &Path, bytes: usize, create: fn(&Path) -> Append) -> Pairs {
+fn compare(base: &Path, bytes: usize, layout: Layout) -> Pairs {
     let append = vec![0x6b; bytes];
-    let burst = |log: &mut Append| {
-        (0..BURST).for_each(|_| log(&append));
+    let burst = |log: &mut BareLog| {
+        (0..BURST).for_each(|_| log.append(&append));
         BURST
     };
     let dir = must(tempfile::tempdir_in(base), base);
-    let mut one = create(&dir.path().join("one"));
-    let mut reserved = buffered(&dir.path().join("reserved"), Layout::Extended);
+    let mut one = BareLog::create(&dir.path().join("one"), layout);
+    let mut reserved = BareLog::create(&dir.path().join("reserved"), Layout::Extended);
     pairs::alternate(ROUNDS, || (), |()| burst(&mut one), |()| burst(&mut reserved))
 }
