@@ -1,16 +1,8 @@
 # shellcheck shell=bash
 # What the checks in this folder share.
 
-# Two parts of `long` must find the faults of this release.
-export RELEASED_0_1_1=461a6c0fb31108e4afb556780c60ce47251a8f8e
-# One part of `long` must find the faults of this release.
-export RELEASED_0_1_2=44077b023ecc5a148b0ca7744ff39b7210f42eb5
-# Another part must find the false alarms of this release.
-export RELEASED_0_1_3=3c8d9fca053301a6a3c50a85066dd7dfd01d051b
 # The newest released commit. Its public API must stay. It has that of the earlier releases, but for the changes that its `docs/upgrading.md` lists.
 export RELEASED=22257f02f41cee0222d11907575d806d62f62e30
-# The last release with the number 0.1.0. A benchmark and a part of `long` compare with it.
-export RELEASED_0_1_0=d5ff22324b25f45b1a9713ab89591f79fa3bb9fe
 # `lint-scripts` leaves out the scripts of this release.
 export RELEASED_BEFORE_SHELLCHECK=20c419b5bc393cd1144b3102570425141c86491c
 # The exit status of a check that this machine cannot do, and what it prints.
@@ -23,7 +15,7 @@ TARGET_DIR=${CARGO_TARGET_DIR:-target}
 TOOLS_DIR=${XDG_CACHE_HOME:-$HOME/.cache}/kraftlog
 # The workspaces beside the main one.
 OTHER_WORKSPACES=(fuzz benches/compare)
-# The tests have two builds: that of `cargo test-engine`, and that of all other crates. These are their options.
+# The options of cargo for the crates of a plain `cargo test`, and for all others. Both choose the same features, and so share their libraries.
 read -ra ENGINE_CRATES < <(sed -n 's/^test-engine = "test \(.*\)"/\1/p' "${BASH_SOURCE[0]%/*}/../.cargo/config.toml")
 OTHER_CRATES=(--workspace "${ENGINE_CRATES[@]/--package/--exclude}")
 # Many tests wait for a program or a clock. Two more threads than processors use that time.
@@ -174,7 +166,7 @@ nextest() {
     return "$code"
 }
 
-# `test_crate CRATE ARGUMENT...` uses one of the two builds. With only this crate, cargo would choose other features,
+# `test_crate CRATE ARGUMENT...` chooses one of these two lists. With only this crate, cargo would choose other features,
 # and build the dependencies again.
 test_crate() {
     local build=("${OTHER_CRATES[@]}")

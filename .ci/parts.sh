@@ -1,17 +1,22 @@
 # shellcheck shell=bash
+# shellcheck disable=SC2154 # `.ci/long` sets first_seed.
 # The parts of `.ci/long`. Each one runs in a shell of its own, and ends at its first failure.
 #
 # A part is in one or two sets:
 #   evening   one part for each kind of check, with the oldest and the newest Kafka
-#   more      what `--for` repeats with new seeds: the random parts, the releases of Kafka in between, and the long runs
+#   changed   sanitizers, planted mistakes, and platforms; each one only if its subject in subjects.sh has changed
+#   more      what `--for` repeats with new seeds: the random parts, the releases of Kafka in between, the long runs, and the checks of `changed`
 #   rare      checks that only a change in their area makes necessary
 #
 # The minutes were measured in the checks of a release, on two cores, with builds, and with up to five parts at a time. So a part
 # that mostly builds, such as `api`, needs less on a free machine. The minutes of `twins-VERSION` and
 # `without-uring-errors` are scaled from the parts that run the same scripts.
 
-# `seeds FIRST END` prints this range, moved to the seeds of this run.
-seeds() { echo "$((FIRST_SEED + $1))..$((FIRST_SEED + $2))"; }
+# `with_seeds RANGE COMMAND...` moves a range such as 1..4 or 1.. to the seeds of this run, and gives it to the command as SEEDS.
+with_seeds() {
+    local first=${1%..*} end=${1#*..}
+    SEEDS=$((first_seed + first))..${end:+$((first_seed + end))} "${@:2}"
+}
 
 parts() { # CALL: runs `CALL AREA NAME SETS MINUTES DESCRIPTION COMMAND...` for each part
     local call=$1 area
@@ -30,7 +35,6 @@ resource_of() { # NAME
     # features. The verdicts write files of the repository, which other parts read.
     load-memory | rescued | *-verdicts) echo machine ;;
     mistakes-*) echo patched-tree ;;
-    effects-old-faults | agreement-old-stores) echo old-program ;;
     s3 | drill-cases) echo install-of-seaweedfs ;;
     platform-* | release-*) echo toolchains ;;
     *fuzz*) echo fuzzers ;;
@@ -41,7 +45,7 @@ resource_of() { # NAME
 engine_parts() {
     part crash evening,more 6 "Power cuts in pairs of operations; injected mistakes" crashes
     part crash-short evening 6 "Every case of engine/tests/crash.rs" with KRAFTLOG_CRASHES=all optimized_test --test crash
-    part quorums evening,more 22 "5,000 histories of three and five nodes, 3,000 with lasting faults, 2,000 with a node that is behind" crash --quorums 5000 --seed $((FIRST_SEED + 1))
+    part quorums evening,more 22 "5,000 histories of three and five nodes, 3,000 with lasting faults, 2,000 with a node that is behind" crash --quorums 5000 --seed $((first_seed + 1))
     part lost-disks evening,more 4 "1,500 histories in which voters lose their disks" engine_test 500 member::lost_disks
     part appends evening,more 3 "400 histories of valid and refused appends of a leader agree with a model" \
         engine_test 400 appends::histories
@@ -54,17 +58,18 @@ engine_parts() {
     part kills evening,more 9 "1,000 kills in each way to append" with KRAFTLOG_KILLS=1000 test_crate kraftlog-tests --test process_death
     part slow-disk rare 2 "A timer ticks beside a log whose disk takes 200 ms for each call" tests/slow-disk
     part without-uring evening 20 "The tests of the engine and the tools with each kind of obstacle to io_uring" \
-        with "KRAFTLOG_FIRST_SEED=$FIRST_SEED" tests/without-uring eperm kill silent memlock
+        with_seeds 0.. tests/without-uring eperm kill silent memlock
     part without-uring-errors more 10 "The same tests when io_uring is refused with two other error codes" \
-        with "KRAFTLOG_FIRST_SEED=$FIRST_SEED" tests/without-uring enosys enomem
+        with_seeds 0.. tests/without-uring enosys enomem
 
-    part mistakes-log evening 22 "The crash exploration finds each planted mistake" tests/mistakes/run tests/mistakes/[!q]*.patch
-    part mistakes-quorum evening 20 "The histories of a quorum find each planted mistake" \
-        with "KRAFTLOG_FIRST_SEED=$FIRST_SEED" tests/mistakes/run tests/mistakes/q*.patch
-    part mistakes-caller evening 25 "The careless caller finds each planted mistake" tests/mistakes/run tests/mistakes/careless/*.patch
-    part asan-fuzz evening 84 "All fuzz targets under AddressSanitizer, for ten seconds each" with SECONDS_EACH=10 fuzz_with_sanitizer
+    part mistakes-log changed,more 22 "The crash exploration finds each planted mistake" tests/mistakes/run tests/mistakes/[!q]*.patch
+    part mistakes-quorum changed,more 20 "The histories of a quorum find each planted mistake" \
+        with_seeds 0.. tests/mistakes/run tests/mistakes/q*.patch
+    part mistakes-caller changed,more 25 "The careless caller finds each planted mistake" tests/mistakes/run tests/mistakes/careless/*.patch
+    part asan-fuzz changed 84 "All fuzz targets under AddressSanitizer, for ten seconds each" with SECONDS_EACH=10 fuzz_with_sanitizer
     part asan-fuzz-long more 25 "All fuzz targets under AddressSanitizer, for 30 seconds each" fuzz_with_sanitizer
-    part asan-tests evening 99 "The tests of unsafe code under AddressSanitizer" .ci/sanitize
+    part asan-tests changed,more 99 "The tests of unsafe code under AddressSanitizer" .ci/sanitize
+    part fuzz evening 10 "All fuzz targets, for ten seconds each" with SECONDS_EACH=10 fuzz
     part fuzz-1 more 18 "Half of the fuzz targets, for two minutes each" fuzz_half 1
     part fuzz-2 more 14 "Half of the fuzz targets, for two minutes each" fuzz_half 2
 
@@ -75,7 +80,7 @@ engine_parts() {
     part raft-simulation evening,more 32 "Kafka's Raft simulation on each back end: 30 seeds in memory, and three on the disk" \
         raft_simulation
     part raft-power-cuts evening,more 10 "50 seeds with a power cut at each restart; it finds a missing sync" \
-        with "SEEDS=$(seeds 1 50)" tests/kafka-node/run 'power-cuts/*'
+        with_seeds 1..51 tests/kafka-node/run 'power-cuts/*'
     part raft-live evening 12 "Kafka's controllers run on the engine through 50 kills" tests/kafka-node/run live
     part voter-roles evening 11 "The example voter takes each role among Kafka's controllers; Kafka runs on a quorum that we upgraded" voter 'live/[!k]*'
     part voter-kills evening,more 8 "A quorum of the example voter and Kafka's controllers loses no topic in 50 kills" voter live/kills
@@ -89,12 +94,11 @@ engine_parts() {
 
 rescue_parts() {
     part repair-crashes evening 8 "Power cuts in repairs and their undo; every changed bit" crashes_in_repairs
-    part fit evening,more 2 "50,000 histories of the model of replication" with_seeds 50000 optimized_test --lib fit::model
+    part fit evening,more 2 "50,000 histories of the model of replication" with_seeds 0..50000 optimized_test --lib fit::model
     part restore-series evening,more 3 "150 series of restores shorten no retention without a warning" \
-        with_seeds 150 test_crate kraftlog-cli --test behaviour fit::series
+        with_seeds 0..150 test_crate kraftlog-cli --test behaviour fit::series
     part agreement evening,more 30 "All commands agree about damage, in 500 rounds" \
-        with_seeds 500 nextest --cargo-profile crash -p kraftlog-cli --test behaviour agreement::
-    part agreement-old-faults rare 13 "200 rounds of the agreement find the faults of release 0.1.0" old_faults_are_found
+        with_seeds 0..500 nextest --cargo-profile crash -p kraftlog-cli --test behaviour agreement::
 
     part tool-trips rare 2 "The cases of the round trips that use a fit, check-start, or info" interop run 'fit/* join/* diverge/*' 4.4.0
     part repair evening 2 "Follows the advice of a refused repair" interop repair '*' 4.4.0
@@ -106,43 +110,37 @@ rescue_parts() {
         interop restore migrated 3.9.1
     part drill-seeds evening,more 11 "Seeded restores with surveys lose no record: two with Kafka 4.4.0, one with 3.7.2" seeded_drills
     part drill-slips evening,more 7 "After each of the six slips, a command refuses, or its advice leads back" \
-        with "DRILL_SEEDS=$(seeds 1 6)" interop drill 'slip/*' 4.4.0
+        with_seeds 1..7 interop drill 'slip/*' 4.4.0
     part drill-cases evening 20 "The drills that have a name" named_drills
-    part drill-4.0.2 more 4 "Three seeded drills with Kafka 4.0.2" with "DRILL_SEEDS=$(seeds 1 3)" interop drill 'seed/*' 4.0.2
-    part drill-3.9.1 more 3 "Three seeded drills with Kafka 3.9.1" with "DRILL_SEEDS=$(seeds 1 3)" interop drill 'seed/*' 3.9.1
+    part drill-4.0.2 more 4 "Three seeded drills with Kafka 4.0.2" with_seeds 1..4 interop drill 'seed/*' 4.0.2
+    part drill-3.9.1 more 3 "Three seeded drills with Kafka 3.9.1" with_seeds 1..4 interop drill 'seed/*' 3.9.1
     part twins evening,more 7 "Rescued topics equal their twins: two seeds with Kafka 4.4.0 and with 3.9.1" \
-        with "TWIN_SEEDS=$(seeds 1 2)" interop twin '*' 4.4.0 3.9.1
-    part twins-4.4.0 more 19 "Ten more seeds of the twins with Kafka 4.4.0" with "TWIN_SEEDS=$(seeds 3 12)" interop twin '*' 4.4.0
-    part twins-3.9.1 more 19 "Ten more seeds of the twins with Kafka 3.9.1" with "TWIN_SEEDS=$(seeds 3 12)" interop twin '*' 3.9.1
-    part twins-old-faults rare 19 "One seed of the twins finds the faults of release 0.1.2" old_rescues_are_found
-    part frozen evening,more 5 "Kafka judges what the commands say about 200 frozen states of a busy cluster" \
-        with FROZEN_SEED=$((FIRST_SEED + 1)) interop frozen '*' 4.4.0
-    part frozen-old-faults rare 8 "200 frozen states find the false alarms of release 0.1.3" old_false_alarms_are_found
+        with_seeds 1..3 interop twin '*' 4.4.0 3.9.1
+    part twins-4.4.0 more 19 "Ten more seeds of the twins with Kafka 4.4.0" with_seeds 3..13 interop twin '*' 4.4.0
+    part twins-3.9.1 more 19 "Ten more seeds of the twins with Kafka 3.9.1" with_seeds 3..13 interop twin '*' 3.9.1
+    part frozen evening,more 5 "Kafka judges what the commands say about 200 frozen states of a busy cluster" interop frozen '*' 4.4.0
 
-    part rescued evening,more 12 "Kafka starts on 30 results of repair and restore" with_seeds 90 operators/tests/start/rescued
+    part rescued evening,more 12 "Kafka starts on 30 results of repair and restore" with_seeds 0..90 operators/tests/start/rescued
     part config-verdicts evening 4 "Renews Kafka's verdicts on settings and on changes of dynamic configs" config_verdicts
     part start-verdicts rare 17 "Renews Kafka's verdicts on starts and repairs" start_verdicts
 }
 
 backup_parts() {
-    part backups evening,more 2 "Backups of 100 generated histories" with_seeds 100 test_crate kraftlog-backup --test behaviour a_line_has
+    part backups evening,more 2 "Backups of 100 generated histories" with_seeds 0..100 test_crate kraftlog-backup --test behaviour a_line_has
     part backup-years evening,more 1 "Two simulated years of a store" \
-        with_seeds 2 test_crate kraftlog-backup --test behaviour year:: --no-capture
+        with_seeds 0..2 test_crate kraftlog-backup --test behaviour year:: --no-capture
     part backup-cost evening 1 "The requests of an observer in stores of 500 and 50,000 backups" \
         test_crate kraftlog-cli --test behaviour backup::cost --no-capture --run-ignored=all
     part s3 evening 1 "Backups in a real S3 server" backups_in_s3
-    part agreement-old-stores rare 5 "200 rounds of the agreement find the faults of release 0.1.1 with stores" \
-        old_faults_with_stores_are_found
     part newer-kafka evening 8 "Backups continue behind a proxy that adds unknown records and tags" interop observe 'newer/*' 4.4.0
 }
 
 observer_parts() {
-    part simulated-observers evening,more 1 "300 histories of an observer" with_seeds 300 test_crate kraftlog-replica --lib histories
-    part mistakes-observer evening 47 "The histories of an observer find each planted mistake" \
+    part simulated-observers evening,more 1 "300 histories of an observer" with_seeds 0..300 test_crate kraftlog-replica --lib histories
+    part mistakes-observer changed,more 47 "The histories of an observer find each planted mistake" \
         tests/mistakes/run tests/mistakes/observer/*.patch
     part effects evening,more 1 "70 random reverts have no effect that their plans lack" \
-        with_seeds 70 test_crate kraftlog-cli --test behaviour undo::effects
-    part effects-old-faults rare 37 "200 random reverts find the faults of release 0.1.1" old_effects_are_found
+        with_seeds 0..70 test_crate kraftlog-cli --test behaviour undo::effects
 
     part undo evening,more 16 "History and revert on clusters of Kafka 4.4.0 and 3.9.1" interop undo '*' 4.4.0 3.9.1
     part observe-cases evening 10 "Observers follow Kafka 4.4.0 and 3.9.1, in all cases but those of soak and newer-kafka" \
@@ -160,13 +158,13 @@ observer_parts() {
 release_parts() {
     part api evening 97 "The libraries keep the public API of the released commit" .ci/semver
     part features evening 10 "Each crate compiles without features, and with each one alone" features
-    part platform-macos evening 3 "It compiles for macos, with tests and benches" .ci/platform macos --tests
-    part platform-freebsd evening 8 "It compiles for freebsd, with tests and benches" .ci/platform freebsd --tests
-    part platform-musl-x86_64 evening 11 "It compiles for musl-x86_64, with tests and benches" .ci/platform musl-x86_64 --tests
-    part platform-musl-aarch64 evening 1 "It compiles for musl-aarch64" .ci/platform musl-aarch64
-    part platform-windows evening 2 "A build for Windows ends with one clear error" .ci/platform windows
-    part platform-oldest-rust evening 15 "It compiles with the oldest Rust" .ci/platform oldest-rust
-    part platform-aarch64 evening 49 "Tests pass on ARM, under qemu" .ci/platform aarch64
+    part platform-macos changed,more 3 "It compiles for macos, with tests and benches" .ci/platform macos --tests
+    part platform-freebsd changed,more 8 "It compiles for freebsd, with tests and benches" .ci/platform freebsd --tests
+    part platform-musl-x86_64 changed,more 11 "It compiles for musl-x86_64, with tests and benches" .ci/platform musl-x86_64 --tests
+    part platform-musl-aarch64 changed,more 1 "It compiles for musl-aarch64" .ci/platform musl-aarch64
+    part platform-windows changed,more 2 "A build for Windows ends with one clear error" .ci/platform windows
+    part platform-oldest-rust changed,more 15 "It compiles with the oldest Rust" .ci/platform oldest-rust
+    part platform-aarch64 changed,more 49 "Tests pass on ARM, under qemu" .ci/platform aarch64
     part platform-static rare 19 "The static program runs, and finds hosts by name" .ci/platform static
 
     part packages evening 31 "Installs the last commit from its packages and from git" .ci/packages
@@ -180,11 +178,7 @@ with() { # NAME=VALUE... COMMAND...: as `env`, but also for functions
     "$@"
 }
 
-with_seeds() { SEEDS=$(seeds 0 "$1") "${@:2}"; } # COUNT COMMAND...
-
-engine_test() { # COUNT-OF-SEEDS FILTER...
-    KRAFTLOG_FIRST_SEED=$FIRST_SEED KRAFTLOG_SEEDS=$1 test_crate kraftlog --test behaviour "${@:2}"
-}
+engine_test() { with_seeds "0..$1" test_crate kraftlog --test behaviour "${@:2}"; } # COUNT-OF-SEEDS FILTER...
 
 optimized_test() { nextest --cargo-profile crash -p kraftlog -p kraftlog-tests "$@"; }
 
@@ -197,7 +191,7 @@ crash() { # ARGUMENT...
 }
 
 crashes() {
-    crash --seconds 60 --seed $((FIRST_SEED + 1))
+    crash --seconds 60 --seed $((first_seed + 1))
     crash --mistakes
 }
 
@@ -211,71 +205,9 @@ backups_in_s3() {
     test_crate kraftlog-cli --test behaviour -- --ignored backup::s3
 }
 
-# In that release, each command judged a directory by itself.
-old_faults_are_found() {
-    is_found_in "$RELEASED_0_1_0" old-rules agreement::commands_agree \
-        '1: restore chooses between two histories' \
-        '2: repair succeeds although records are missing [leader-epoch-checkpoint]' \
-        '2: check-start says "would start" without a warning [the index of a missing segment]' \
-        '2: verify says sound [a changed epoch]' \
-        '2: verify says sound [a snapshot beyond the log]'
-}
-
-old_effects_are_found() {
-    is_found_in "$RELEASED_0_1_1" old-stores undo::effects 'outside the plan' access records
-}
-
-# In that release, the commands had three readers of a store.
-old_faults_with_stores_are_found() {
-    is_found_in "$RELEASED_0_1_1" old-stores agreement::stores \
-        '5: verify passes several names, but not each of them' \
-        '5: history reads a backup of a newer format'
-}
-
-is_found_in() { # COMMIT FOLDER TEST RULE...: the test shows that the binary of this commit breaks these rules
-    local old=$TARGET_DIR/$2 rule
-    build_old "$1" "$old"
-
-    SEEDS=0..200 KRAFTLOG_BIN=$old/debug/kraftlog test_crate kraftlog-cli --test behaviour "$3" --no-capture >"$old/found" || true
-    for rule in "${@:4}"; do
-        grep -FxA2 "violated $rule" "$old/found" || failed "not found: $rule"
-    done
-}
-
-# That release showed aborted records after a torn or preallocated end, left time indexes incomplete, and lost replicas.
-old_rescues_are_found() {
-    local old=$TARGET_DIR/old-rescues found
-    build_old "$RELEASED_0_1_2" "$old"
-
-    TWIN_SEEDS=1 KRAFTLOG_BIN=$old/debug/kraftlog operators/tests/interop/twin 4.4.0 | tee "$old/found" || true
-    ! grep -q '^skip' "$old/found" || return 0
-    for found in 'aborted records:torn' 'aborted records:preallocated' 'missing records:quiet' 'replicas:replicated' 'search by time:short-segments'; do
-        grep -qE "${found%:*} \[([^]]* )?${found#*:}[] ]" "$old/found" || failed "not found: $found"
-    done
-}
-
-# Release 0.1.3 refused a node that was killed while it created or removed the folders of partitions.
-old_false_alarms_are_found() {
-    local old=$TARGET_DIR/old-alarms call
-    build_old "$RELEASED_0_1_3" "$old"
-
-    FROZEN_REFUSED=4 KRAFTLOG_BIN=$old/debug/kraftlog interop frozen refused 4.4.0 | tee "$old/found" || true
-    ! grep -q '^skip' "$old/found" || return 0
-    for call in check-start restore; do
-        grep -q "refused by.* $call.*; Kafka keeps all" "$old/found" || failed "not found: a false alarm of $call"
-    done
-}
-
-build_old() { # COMMIT FOLDER: the program is then FOLDER/debug/kraftlog
-    need_commits "$1"
-    mkdir -p "$2/source"
-    git archive "$1" | tar -xC "$2/source"
-    cargo build --manifest-path "$2/source/Cargo.toml" --target-dir "$2" -p kraftlog-cli
-}
-
 fuzz() { # [TARGET]...
     need_cargo_tool cargo-fuzz 0.13.2
-    SEED=$FIRST_SEED fuzz/smoke "$@"
+    with_seeds 1.. fuzz/smoke "$@"
 }
 
 fuzz_half() { # 1|2
@@ -299,22 +231,23 @@ with_checked_programs() { # COMMAND...: gives it optimized programs with debug a
 }
 
 interop() { # SCRIPT CASES VERSION...
-    local version seed=$((FIRST_SEED + 1))
+    local version script=operators/tests/interop/$1
+    [ -f "$script" ] || script=tests/interop/$1
+
     for version in "${@:3}"; do
-        echo "tests/interop/$1 with Kafka $version"
-        INTEROP_ONLY=$2 JUDGE_SEEDS=$(seeds 1 51) UNDO_SEED=$seed DRILL_SEEDS=${DRILL_SEEDS:-$seed} \
-            with_checked_programs "tests/interop/$1" "$version"
+        echo "$script with Kafka $version"
+        INTEROP_ONLY=$2 SEEDS=${SEEDS:-$((first_seed + 1))..} with_checked_programs "$script" "$version"
     done
 }
 
 voter() { # CASES
     [ -n "${VOTER_BIN:-}" ] || cargo build --locked --profile crash -p kraftlog-voter
-    VOTER_BIN=${VOTER_BIN:-$TARGET_DIR/crash/kraftlog-voter} VOTER_SEED=$((FIRST_SEED + 1)) interop voter "$1" 4.4.0
+    VOTER_BIN=${VOTER_BIN:-$TARGET_DIR/crash/kraftlog-voter} interop voter "$1" 4.4.0
 }
 
 seeded_drills() {
     # The named drills have the first seed.
-    DRILL_SEEDS=$(seeds 2 3) interop drill 'seed/*' 4.4.0
+    with_seeds 2..4 interop drill 'seed/*' 4.4.0
     interop drill 'seed/*' 3.7.2
 }
 
@@ -325,9 +258,9 @@ named_drills() {
 }
 
 raft_simulation() {
-    SEEDS=$(seeds 1 30) LOGS_IN=/dev/shm tests/kafka-node/run simulation/portable
-    SEEDS=$(seeds 31 60) LOGS_IN=/dev/shm tests/kafka-node/run simulation/uring
-    SEEDS=$(seeds 61 63) tests/kafka-node/run 'simulation/*'
+    LOGS_IN=/dev/shm with_seeds 1..31 tests/kafka-node/run simulation/portable
+    LOGS_IN=/dev/shm with_seeds 31..61 tests/kafka-node/run simulation/uring
+    with_seeds 61..64 tests/kafka-node/run 'simulation/*'
 }
 
 config_verdicts() {

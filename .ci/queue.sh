@@ -29,7 +29,7 @@ run_for() { # SECONDS NAME...
         count_before=$started_count
         mapfile -t order < <(shuf -e "${@:2}")
         start_all "${order[@]}"
-        FIRST_SEED=$(((FIRST_SEED + SEEDS_PER_ROUND) % 1000000000))
+        first_seed=$(((first_seed + SEEDS_PER_ROUND) % 1000000000))
     done
 
     [ "$started_count" -gt 0 ] || failed "no part fits into $1 seconds; .ci/long --list has their minutes"
@@ -37,7 +37,7 @@ run_for() { # SECONDS NAME...
 }
 
 begin_run() {
-    title="$(git describe --always --dirty) with FIRST_SEED=$FIRST_SEED"
+    title="$(git describe --always --dirty) with SEEDS=$first_seed.."
     mkdir -p "$TARGET_DIR/long" || exit
     logs=$(mktemp -d "$TARGET_DIR/long/$(date +%Y%m%d-%H%M)-XXX") || exit
     echo "the logs are in $logs"
@@ -90,11 +90,11 @@ log_of() { echo "$logs/$1-seed-$2.log"; } # NAME SEED
 start_part() { # NAME
     local wanted=$1 part_command description
     parts take_if_wanted
-    step "$1 with FIRST_SEED=$FIRST_SEED: $description"
+    step "$1 with SEEDS=$first_seed..: $description"
 
     set -m
-    (run_logged "$(log_of "$1" "$FIRST_SEED")" "${part_command[@]}") </dev/null &
-    name_of[$!]=$1 seed_of[$!]=$FIRST_SEED start_of[$!]=$SECONDS
+    (run_logged "$(log_of "$1" "$first_seed")" "${part_command[@]}") </dev/null &
+    name_of[$!]=$1 seed_of[$!]=$first_seed start_of[$!]=$SECONDS
     set +m
 
     held_by[$!]=$(resource_of "$1")
@@ -142,7 +142,7 @@ finish_part() { # PID STATUS
         result="not run" is_dropped[$name]=1
     elif [ "$2" -ne 0 ]; then
         result=FAILED is_dropped[$name]=1
-        failures+=("FIRST_SEED=$seed .ci/long $name    # $log")
+        failures+=("SEEDS=$seed.. .ci/long $name    # $log")
         [ "$jobs_max" -eq 1 ] || tail -n 40 "$log" | sed "s/^/[$name] /"
     elif grep -aqE "$NOT_RUN_LINE" "$log"; then
         result="passed, but not all has run"
@@ -155,7 +155,7 @@ finish_part() { # PID STATUS
 }
 
 record() { # PID RESULT
-    results+=("$(printf '%-22s %6s s  %s' "${name_of[$1]}" $((SECONDS - ${start_of[$1]})) "$2${deadline:+ (FIRST_SEED=${seed_of[$1]})}")")
+    results+=("$(printf '%-22s %6s s  %s' "${name_of[$1]}" $((SECONDS - ${start_of[$1]})) "$2${deadline:+ (SEEDS=${seed_of[$1]}..)}")")
     unset "name_of[$1]" "held_by[$1]"
 }
 

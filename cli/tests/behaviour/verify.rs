@@ -144,8 +144,10 @@ fn the_directories_of_this_engine_are_sound() {
 fn a_real_kafka_has_printed_the_errors_in_the_manual() {
     let read =
         |path: &str| std::fs::read_to_string(format!("{}/../{path}", env!("CARGO_MANIFEST_DIR"))).unwrap();
-    let (manual, printed) =
-        (read("docs/repair.md"), read("operators/tests/start/verdicts") + &read("operators/tests/start/damage-verdicts"));
+    let (manual, printed) = (
+        read("docs/repair.md"),
+        read("operators/tests/start/verdicts") + &read("operators/tests/start/damage-verdicts"),
+    );
     let rows = manual
         .lines()
         .skip_while(|line| !line.starts_with("| Kafka prints"))

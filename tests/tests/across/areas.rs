@@ -34,9 +34,9 @@ fn a_slip_is_named() {
 fn the_areas_together_have_all_parts() {
     let areas = ["--list", "engine", "rescue", "backup", "observer", "release"];
 
-    assert_eq!(long(&areas), long(&["--list", "evening", "rare"]));
+    assert_eq!(long(&areas), long(&["--list", "evening", "changed", "rare"]));
     assert_eq!(
-        long(&["--list", "--for", "1", "engine", "rescue", "backup", "observer"]),
+        long(&["--list", "--for", "1", "engine", "rescue", "backup", "observer", "release"]),
         long(&["--list", "more"])
     );
 

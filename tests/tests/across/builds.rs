@@ -1,7 +1,7 @@
 //! What Cargo's commands build at the root of the repository. The tests read Cargo's plans, and build nothing.
 //! `cargo run` cannot print its plan, so they use that of `cargo build`.
 
-use crate::repository::root;
+use crate::repository::{files, root};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
@@ -12,11 +12,19 @@ const ENGINE: [&str; 5] = ["kraftlog", "kraftlog_core", "kraftlog_io", "kraftlog
 #[test]
 fn the_tests_of_the_engine_build_no_library_of_the_demo_again() {
     let config = include_str!("../../../.cargo/config.toml");
-    let (_, alias) = config.split_once("demo = \"\"\"run ").unwrap();
+    let (_, alias) = config.split_once("demo = \"run ").unwrap();
     let (options, _) = alias.split_once(" -- demo").unwrap();
 
-    let again = built_again(&Plan::of(&format!("build {options}")), &Plan::of("test-engine"));
-    assert!(again.is_empty(), "align the features in tests/Cargo.toml or cli/Cargo.toml: {again:#?}");
+    let again = built_again(&Plan::of(&format!("build {options}")), &Plan::of("test"));
+    assert!(again.is_empty(), "align the features in tests/Cargo.toml or cli/run/Cargo.toml: {again:#?}");
+}
+
+#[test]
+fn the_other_tests_build_the_engine_only_once() {
+    let again = built_again(&Plan::of("test"), &Plan::of("test --workspace"));
+
+    // Its feature `differential` needs C.
+    assert!(again.keys().all(|package| package.contains("kraftlog-tests")), "{again:#?}");
 }
 
 #[test]
@@ -30,15 +38,18 @@ fn the_other_tests_build_no_dependency_of_the_program_again() {
 
 #[test]
 fn the_plain_commands_find_the_engine() {
-    for command in ["test-engine", "test", "doc"] {
+    for command in ["test", "doc"] {
         let plan = Plan::of(command);
         assert!(plan.targets().is_superset(&ENGINE.into()), "{command}: {:?}", plan.targets());
+        assert!(!plan.needs("cc"), "{command} needs a C compiler");
     }
+    assert_eq!(Plan::of("doc").targets(), ENGINE.into());
+    assert_eq!(Plan::of("test-engine").units(), Plan::of("test").units());
 
     // `cargo doc --open` opens the first page.
     assert_eq!(Plan::of("doc").roots().next().unwrap()["target"]["name"], "kraftlog");
 
-    assert!(Plan::of("test-engine").targets().is_superset(&["behaviour", "crash"].into()));
+    assert!(Plan::of("test").targets().is_superset(&["behaviour", "crash"].into()));
     assert_eq!(Plan::of("build --example quorum").targets(), ["quorum"].into());
 }
 
@@ -52,6 +63,38 @@ fn the_plain_commands_give_the_whole_program_without_the_simulated_disk() {
         assert_eq!(program["target"]["name"], "kraftlog", "{command}");
         assert!(has_feature(program, "observe") && has_feature(program, "backup"), "{command}");
         assert!(!plan.units().iter().any(|unit| has_feature(unit, "sim")), "{command}");
+
+        // The program of the package `kraftlog-run` must be that of `kraftlog-cli`.
+        let of_cli = Plan::of(&format!("{command} -p kraftlog-cli"));
+        let cli =
+            |plan: &Plan| plan.libraries().into_iter().find(|(id, _)| id.contains("#kraftlog-cli@")).unwrap();
+        assert_eq!(cli(&plan), cli(&of_cli), "{command}");
+    }
+}
+
+/// Cargo passes the options of criterion to each program that it runs, and the harness of tests refuses them.
+#[test]
+fn cargo_bench_runs_each_criterion_benchmark_and_nothing_else() {
+    let sources = files(&root().join("benches/benches"), ".rs");
+    let names = BTreeSet::from_iter(sources.iter().map(|file| file.file_stem().unwrap().to_str().unwrap()));
+    assert!(!names.is_empty());
+
+    assert_eq!(Plan::of("bench -p kraftlog-benches").targets(), names);
+
+    let plan = Plan::of("bench");
+    assert_eq!(plan.targets(), names);
+    assert!(!plan.needs("openssl_sys"));
+    assert!(plan.units().iter().all(|unit| unit["target"]["kind"][0] != "bin"), "it builds a program");
+}
+
+/// Cargo silently leaves out a test that needs a feature, and the command then passes.
+#[test]
+fn a_crate_that_is_named_runs_its_tests() {
+    for (package, tests) in [
+        ("kraftlog-cli", ["kraftlog_cli", "behaviour"]),
+        ("kraftlog-benches", ["kraftlog_benches", "allocations"]),
+    ] {
+        assert!(Plan::of(&format!("test -p {package}")).targets().is_superset(&tests.into()), "{package}");
     }
 }
 
@@ -85,6 +128,10 @@ impl Plan {
 
     fn targets(&self) -> BTreeSet<&str> {
         self.roots().map(|unit| unit["target"]["name"].as_str().expect("a name")).collect()
+    }
+
+    fn needs(&self, library: &str) -> bool {
+        self.units().iter().any(|unit| unit["target"]["name"] == library)
     }
 
     /// For each package, the features and the profile of each build of its library.

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::Command;
 
 /// The crates of this workspace on which each one may depend, without dev-dependencies.
-const ALLOWED: [(&str, &[&str]); 14] = [
+const ALLOWED: [(&str, &[&str]); 16] = [
     ("kraftlog-not-run", &[]),
     ("kraftlog-codecs", &[]),
     ("kraftlog-image", &["kraftlog-codecs"]),
@@ -29,16 +29,19 @@ const ALLOWED: [(&str, &[&str]); 14] = [
             "kraftlog-replica",
         ],
     ),
+    ("kraftlog-run", &["kraftlog-cli", "kraftlog-core", "kraftlog-io", "kraftlog-replica"]),
+    ("kraftlog-criterion", &[]),
     ("kraftlog-tests", &["kraftlog", "kraftlog-codecs", "kraftlog-image", "kraftlog-io", "kraftlog-not-run"]),
     ("kraftlog-kafka-node", &["kraftlog-core"]),
     ("kraftlog-voter", &["kraftlog-core"]),
     ("kraftlog-benches", &["kraftlog", "kraftlog-codecs", "kraftlog-image", "kraftlog-io"]),
 ];
 
-fn metadata() -> Value {
+/// Of the workspace in this folder of the repository.
+fn metadata(folder: &str) -> Value {
     let out = Command::new(env!("CARGO"))
         .args(["metadata", "--format-version", "1", "--no-deps", "--offline"])
-        .current_dir(env!("CARGO_MANIFEST_DIR"))
+        .current_dir(root().join(folder))
         .output()
         .expect("cargo metadata runs");
     assert!(out.status.success(), "cargo metadata: {}", String::from_utf8_lossy(&out.stderr));
@@ -47,7 +50,7 @@ fn metadata() -> Value {
 
 /// Names of the dependencies of each package of the workspace, without dev-dependencies.
 fn dependencies() -> BTreeMap<String, BTreeSet<String>> {
-    let metadata = metadata();
+    let metadata = metadata(".");
     let packages = metadata["packages"].as_array().expect("packages");
     packages
         .iter()
@@ -72,6 +75,20 @@ fn crates_of_the_workspace_depend_only_on_the_allowed_ones() {
             assert!(allowed.contains(&depends_on), "{name} must not depend on {depends_on}");
         }
     }
+}
+
+/// Cargo builds each dependency that is not optional, also if the target does not use it.
+#[test]
+fn a_fuzz_target_of_the_engine_builds_only_the_engine() {
+    let package = &metadata("fuzz")["packages"][0];
+    let dependencies = package["dependencies"].as_array().expect("dependencies").iter();
+
+    let always = dependencies.filter(|d| d["optional"] == false && d["kind"] != "dev");
+    let names = always.map(|d| d["name"].as_str().expect("name"));
+    let ours = BTreeSet::from_iter(names.filter(|name| name.starts_with("kraftlog")));
+
+    assert_eq!(ours, ["kraftlog-codecs", "kraftlog-core", "kraftlog-image", "kraftlog-io"].into());
+    assert!(package["features"]["default"].is_null());
 }
 
 /// What crates share is a dependency. A file that another package includes is compiled again there, with other imports.
@@ -145,7 +162,17 @@ fn the_documents_name_only_files_that_exist() {
     for document in documents {
         let text = std::fs::read_to_string(root.join(document)).expect("the document exists");
         let folders = [
-            "cli/", "codecs/", "engine/", "image/", "io/", "operators/", "tests/", "benches/", "fuzz/", "docs/", ".ci/",
+            "cli/",
+            "codecs/",
+            "engine/",
+            "image/",
+            "io/",
+            "operators/",
+            "tests/",
+            "benches/",
+            "fuzz/",
+            "docs/",
+            ".ci/",
         ];
         for name in text
             .split(['`', '(', ')', ' ', ',', ';', '\n'])

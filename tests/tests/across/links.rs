@@ -2,10 +2,35 @@
 
 use crate::repository::{files, root};
 use std::path::Path;
+use std::process::Command;
 
 #[test]
 fn links_lead_to_files_and_headings_that_exist() {
-    let pages = files(&root(), ".md");
+    check_links(&root());
+}
+
+/// The archive and the Debian package have the manual and `deploy`, but no sources.
+#[test]
+fn the_links_of_a_release_lead_to_its_own_files() {
+    let release = tempfile::tempdir().unwrap();
+    let copied = Command::new(root().join("operators/release/copy-manual")).arg(release.path()).status();
+    assert!(copied.unwrap().success());
+
+    check_links(release.path());
+
+    // A link to a file that the release has must not become text.
+    let in_clone = links(&root().join("docs/observe.md"));
+    let in_release = links(&release.path().join("docs/observe.md"));
+    let to_deploy =
+        Vec::from_iter(in_clone.iter().filter_map(|link| link.strip_prefix("../operators/deploy")));
+    assert!(!to_deploy.is_empty());
+    for file in to_deploy {
+        assert!(in_release.contains(&format!("../deploy{file}")), "{file}: {in_release:?}");
+    }
+}
+
+fn check_links(folder: &Path) {
+    let pages = files(folder, ".md");
     assert!(pages.iter().any(|page| !links(page).is_empty()), "no link was found");
 
     let mut broken = Vec::new();

@@ -14,9 +14,10 @@ parts() {
     $1 engine meet-a evening 1 - meet a b
     $1 engine meet-b evening 1 - meet b a
     for name in 1 2 alone 3; do $1 engine "turn-$name" rare 1 - use_folder; done
-    $1 engine seeded more 1 - fail_in_third_round "$FIRST_SEED"
+    $1 engine seeded more 1 - fail_in_third_round "$first_seed"
     $1 engine too-long more 61 - true
     $1 engine missing more 1 - not_run "no tool"
+    for name in asan-tests mistakes-log mistakes-quorum platform-macos; do $1 engine "$name" changed 1 - true; done
     $1 engine stop-a rare 1 - interrupted a b
     $1 engine stop-b rare 1 - interrupted b a
 }
@@ -50,7 +51,7 @@ fn each_round_has_new_seeds_and_a_failure_names_its_own() {
     let (dir, output) = long("rounds", "--for 1 --jobs 2", 1);
 
     assert_eq!(fs::read_to_string(dir.join("seeds")).expect("the part has run"), "7\n100010\n200013\n");
-    assert!(output.contains("FIRST_SEED=200013 .ci/long seeded"), "{output}");
+    assert!(output.contains("SEEDS=200013.. .ci/long seeded"), "{output}");
     assert!(output.contains("not run: no tool"), "{output}");
     assert!(!output.contains("too-long"), "{output}");
 }
@@ -62,8 +63,55 @@ fn a_signal_ends_both_parts() {
     assert!(dir.join("ended-a").exists() && dir.join("ended-b").exists(), "{output}");
 }
 
+#[test]
+fn a_sanitizer_a_planted_mistake_or_a_platform_is_chosen_if_its_subject_has_changed() {
+    let dir = copy_scripts("subjects");
+    let shell = |commands: &str| {
+        let ran =
+            Command::new("bash").args(["-ec", commands]).current_dir(&dir).output().expect("bash starts");
+        assert!(ran.status.success(), "{commands}: {ran:?}");
+        String::from_utf8(ran.stdout).expect("the output is text")
+    };
+    let chosen_after = |change: &str| {
+        let list = shell(&format!(
+            "git reset -q --hard; git clean -qfd; {change}; BASE=HEAD .ci/long --list evening changed"
+        ));
+        let names =
+            list.lines().filter(|row| row.contains(" changed ")).filter_map(|row| row.split(' ').next());
+        Vec::from_iter(names).join(" ")
+    };
+
+    shell(
+        "echo 'unsafe { crc() }' >crc.rs; echo 'rustix::fs::fsync' >file.rs; echo >plain.rs
+        mkdir -p tests/src/crash/quorum
+        echo >tests/src/crash/quorum/links.rs
+        git init -q; git add .; git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm first",
+    );
+
+    assert_eq!(chosen_after("echo >>plain.rs; git mv crc.rs moved.rs"), "");
+    assert_eq!(chosen_after("echo >>crc.rs"), "asan-tests");
+    assert_eq!(chosen_after("echo >>file.rs"), "platform-macos");
+    assert_eq!(chosen_after("echo >>tests/src/crash/quorum/links.rs"), "mistakes-quorum");
+    assert_eq!(chosen_after("echo >tests/src/crash/new.rs"), "mistakes-log");
+
+    // This repository does not have the released commit, so nothing is known to be unchanged.
+    assert!(shell("env -u BASE .ci/long --list changed").contains("\n4 part(s)"));
+}
+
 /// Runs a copy of the script, checks its exit code, and returns its directory and its output.
 fn long(name: &str, args: &str, code: i32) -> (PathBuf, String) {
+    let dir = copy_scripts(name);
+
+    let mut command = Command::new("bash");
+    command.arg(dir.join(".ci/long")).args(args.split(' '));
+    command.env("SEEDS", "7..").env_remove("BASE").env_remove("CARGO_TARGET_DIR");
+    let ran = command.output().expect("bash starts");
+
+    assert_eq!(ran.status.code(), Some(code), "{ran:?}");
+    (dir, String::from_utf8(ran.stdout).expect("the output is text"))
+}
+
+fn copy_scripts(name: &str) -> PathBuf {
     let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("../.ci");
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("long-queue").join(name);
 
@@ -72,14 +120,8 @@ fn long(name: &str, args: &str, code: i32) -> (PathBuf, String) {
         fs::create_dir_all(dir.join(folder)).expect("the folder can be made");
     }
     fs::write(dir.join(".ci/parts.sh"), PARTS).expect("the parts can be written");
-    for script in ["long", "lib.sh", "areas.sh", "queue.sh", "../.cargo/config.toml"] {
+    for script in ["long", "lib.sh", "areas.sh", "subjects.sh", "queue.sh", "../.cargo/config.toml"] {
         fs::copy(scripts.join(script), dir.join(".ci").join(script)).expect("the script can be copied");
     }
-
-    let mut command = Command::new("bash");
-    command.arg(dir.join(".ci/long")).args(args.split(' '));
-    let ran = command.env("FIRST_SEED", "7").env_remove("CARGO_TARGET_DIR").output().expect("bash starts");
-
-    assert_eq!(ran.status.code(), Some(code), "{ran:?}");
-    (dir, String::from_utf8(ran.stdout).expect("the output is text"))
+    dir
 }
