@@ -3,8 +3,8 @@
 //! Recovery replaces every index that it would have written in another way. Here only a wrong entry counts.
 
 use crate::contents::segment::encode_time_index;
-use crate::recover::index_files::IndexFiles;
-use crate::recover::scan::Scanned;
+use crate::recover::read::index_files::IndexFiles;
+use crate::recover::read::scan::Scanned;
 use crate::values::ids::Offset;
 use kraftlog_codecs::batch::BatchHeader;
 use kraftlog_codecs::index::{INDEX_BYTES_MAX, OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES};

@@ -3,7 +3,7 @@
 use crate::contents::catalog::Catalog;
 use crate::contents::state::State;
 use crate::contents::vote::NEW_VOTER_FILE;
-use crate::recover::found::{FoundDir, FoundSegment, look_at_all};
+use crate::recover::read::found_dir::{FoundDir, FoundSegment, look_at_all};
 use crate::values::config::LogConfig;
 use crate::values::ids::{Offset, SnapshotId};
 use crate::values::outcome::open_error::OpenError;

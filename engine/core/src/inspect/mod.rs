@@ -31,8 +31,9 @@ mod tail;
 mod torn;
 mod visitor;
 
-pub use crate::recover::choose_snapshot::{LogExtent, SnapshotPlan};
-pub use crate::recover::found::FoundSegment;
+pub use crate::recover::decide::choose_snapshot::SnapshotPlan;
+pub use crate::recover::read::found_dir::FoundSegment;
+pub use crate::recover::read::log_extent::LogExtent;
 pub use indexes::BadIndex;
 pub use log_files::{LogFiles, RecordedState};
 pub use open_plan::{OpenPlan, OpenRefusal, would_open};

@@ -3,9 +3,9 @@
 //! No checksum covers a base offset, and damage often reaches into the next batch. A wrong one would hide all later batches, and make the
 //! log look longer than it is.
 
-use crate::recover::batch_reader::BatchReader;
-use crate::recover::following::{Following, find_follower};
-use crate::recover::scan::Scanned;
+use crate::recover::read::after_bad_batch::{Following, find_follower};
+use crate::recover::read::batch_reader::BatchReader;
+use crate::recover::read::scan::Scanned;
 use crate::values::ids::{Epoch, Offset};
 use kraftlog_codecs::batch::{Batch, BatchHeader};
 use kraftlog_io::{File, IoError};

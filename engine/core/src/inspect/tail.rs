@@ -1,6 +1,6 @@
 //! What follows the end of a log.
 
-use crate::recover::found::FoundSegment;
+use crate::recover::read::found_dir::FoundSegment;
 use std::path::PathBuf;
 
 /// The bytes and segments after the end of the log, which an open removes.

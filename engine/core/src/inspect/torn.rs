@@ -5,8 +5,8 @@
 
 use crate::files::steps::SECTOR_BYTES;
 use crate::files::zeros::is_zero;
-use crate::recover::following::DataEnd;
-use crate::recover::foreign_bytes::{MAGIC, MAGIC_AT};
+use crate::recover::read::after_bad_batch::DataEnd;
+use crate::recover::read::foreign_bytes::{MAGIC, MAGIC_AT};
 use crate::values::ids::Offset;
 use bytes::{Buf, BytesMut};
 use kraftlog_codecs::batch::{BATCH_BYTES_MAX, BatchHeader, CRC_FROM, HEADER_BYTES, LENGTH_OVERHEAD};

@@ -1,6 +1,6 @@
 //! What the reader of segments tells its caller on the way.
 
-use crate::recover::found::FoundSegment;
+use crate::recover::read::found_dir::FoundSegment;
 use crate::values::ids::Offset;
 use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::batch::Batch;

@@ -3,10 +3,11 @@
 //! `recover/decision.rs` applies the same rules for an open.
 
 use crate::inspect::{LogFiles, SegmentsRead};
-use crate::recover::choose_snapshot::{LogExtent, SnapshotPlan};
-use crate::recover::crash_states::LogEnd;
-use crate::recover::membership::Membership;
-use crate::recover::signs::{Conclusion, Sign, Signs};
+use crate::recover::decide::choose_snapshot::SnapshotPlan;
+use crate::recover::decide::crash_states::LogEnd;
+use crate::recover::decide::lost_end::{Conclusion, Sign, Signs};
+use crate::recover::decide::membership::Membership;
+use crate::recover::read::log_extent::LogExtent;
 use crate::values::config::Role;
 use crate::values::ids::{Offset, SnapshotId};
 use crate::values::outcome::open_error::OpenError;

@@ -13,8 +13,8 @@ mod snapshots;
 pub use crate::contents::state::STATE_FILE;
 pub use crate::files::steps::{PRIVATE_MODE, SNAPSHOT_MODE};
 pub use crate::node::ensemble::{JOIN_JOURNAL, META_PROPERTIES_BYTES_MAX};
-pub use crate::recover::found::{RESTORE_MARKS, RESTORE_STAGE_DIR};
-pub use crate::recover::full_disk::BLOCK_BYTES;
+pub use crate::recover::apply::full_disk::BLOCK_BYTES;
+pub use crate::recover::read::found_dir::{RESTORE_MARKS, RESTORE_STAGE_DIR};
 pub use crate::values::config::SEGMENT_BYTES_MAX;
 
 // Readers.
@@ -23,9 +23,9 @@ pub use crate::inspect::resume::intact_batch;
 pub use crate::node::mismatch::{Eligibility, Lack, Mismatch, RESTORE_EPOCH_DISTANCE, Standing, Trace};
 pub use crate::node::partitions::{TopicId, partition_names, partitions_in_use};
 pub use crate::node::unknown_partitions::{UnknownPartition, UnknownPartitions};
-pub use crate::recover::batch_reader::BatchReader;
-pub use crate::recover::following::data_len;
-pub use crate::recover::found::small_file;
+pub use crate::recover::read::after_bad_batch::data_len;
+pub use crate::recover::read::batch_reader::BatchReader;
+pub use crate::recover::read::found_dir::small_file;
 #[cfg(feature = "loader")]
 pub use image_load::pack_snapshot;
 pub use snapshots::{file_changed_error, plan_if_snapshot_unusable, snapshot_batches};
@@ -33,16 +33,16 @@ pub use snapshots::{file_changed_error, plan_if_snapshot_unusable, snapshot_batc
 // Rules of recovery.
 pub use crate::contents::control::check_kraft_version;
 pub use crate::contents::epochs::epoch_at;
-pub use crate::recover::choose_snapshot::is_redundant;
-pub use crate::recover::derived_files::{
+pub use crate::recover::apply::derived_files::{
     agrees as epochs_agree, difference as epochs_difference, starting_at as epochs_from,
 };
-pub use crate::recover::membership::{Membership, voter_ids};
-pub use crate::recover::outdated_vote::outdated_vote;
-pub use crate::recover::signs::Sign;
-pub use crate::recover::snapshot_places::is_in_place;
-pub use crate::recover::survey::refuse_migration;
-pub use crate::recover::voters::check_static_voters;
+pub use crate::recover::decide::choose_snapshot::is_redundant;
+pub use crate::recover::decide::lost_end::Sign;
+pub use crate::recover::decide::membership::{Membership, voter_ids};
+pub use crate::recover::decide::outdated_vote::outdated_vote;
+pub use crate::recover::decide::survey::refuse_migration;
+pub use crate::recover::decide::voters::check_static_voters;
+pub use crate::recover::read::snapshot_places::is_in_place;
 pub use crate::values::snapshot::head::Inspected;
 pub use log_end::{End, EndVerdict, judge_end};
 

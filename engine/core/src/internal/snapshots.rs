@@ -2,9 +2,9 @@
 
 use crate::files::snapshot::complete::{BatchScan, Step};
 use crate::files::snapshot::inspect::inspect_all;
-use crate::recover::choose_snapshot::SnapshotPlan;
-use crate::recover::found;
-use crate::recover::survey::survey;
+use crate::recover::decide::choose_snapshot::SnapshotPlan;
+use crate::recover::decide::survey::survey;
+use crate::recover::read::found_dir;
 use crate::values::config::LogConfig;
 use crate::values::outcome::open_error::OpenError;
 use crate::values::snapshot::fault::SnapshotFault;
@@ -23,7 +23,7 @@ pub async fn plan_if_snapshot_unusable(
     part_dir: &Path,
 ) -> Result<Option<SnapshotPlan>, OpenError> {
     let config = LogConfig::default();
-    let found = found::look(disk, part_dir, &config).await?;
+    let found = found_dir::look(disk, part_dir, &config).await?;
     if inspect_all(disk, part_dir, &found.catalog).await?.iter().all(|one| one.content.is_ok()) {
         return Ok(None);
     }

@@ -4,7 +4,7 @@ use super::config::{NodeConfig, ProcessRole};
 use super::ensemble::{DirState, Ensemble};
 use super::survey::{DirSurvey, survey};
 use crate::bootstrap::zero_checkpoint_has_voters;
-use crate::recover::decision::recorded_voters;
+use crate::recover::decide::decision::recorded_voters;
 use crate::values::ids::NodeId;
 use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::names;

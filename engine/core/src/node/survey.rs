@@ -4,7 +4,7 @@
 //! Directories that do not belong to Kafka are not opened. This file writes nothing.
 
 use super::ensemble::{DirState, Ensemble};
-use crate::recover::found::RESTORE_STAGE_DIR;
+use crate::recover::read::found_dir::RESTORE_STAGE_DIR;
 use kraftlog_codecs::meta_properties::MetaVersion;
 use kraftlog_codecs::names::{self, Name, PartitionDir};
 use kraftlog_io::{Disk, EntryKind, IoError};

@@ -39,32 +39,6 @@
 //! table.
 
 pub(crate) mod apply;
-pub(crate) mod batch_reader;
-pub(crate) mod begin;
-pub(crate) mod choose_snapshot;
-pub(crate) mod clean_up;
-pub(crate) mod crash_states;
-pub(crate) mod damage;
-pub(crate) mod decision;
-pub(crate) mod derived_files;
-pub(crate) mod following;
-pub(crate) mod foreign_bytes;
-pub(crate) mod found;
-pub(crate) mod full_disk;
-pub(crate) mod index_files;
-pub(crate) mod kafka_signs;
-pub(crate) mod keep;
-pub(crate) mod known_segment;
-pub(crate) mod membership;
-pub(crate) mod node_id;
-pub(crate) mod old_signs;
-pub(crate) mod outdated_vote;
-pub(crate) mod partition_dir;
-pub(crate) mod pass;
+pub(crate) mod decide;
+pub(crate) mod read;
 pub(crate) mod run;
-pub(crate) mod scan;
-pub(crate) mod signs;
-pub(crate) mod snapshot_places;
-pub(crate) mod survey;
-pub(crate) mod unused_snapshots;
-pub(crate) mod voters;

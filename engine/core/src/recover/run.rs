@@ -3,13 +3,13 @@
 use crate::contents::catalog::Catalog;
 use crate::contents::vote::OwnId;
 use crate::files::dir::MetadataDir;
-use crate::recover::apply::Applied;
-use crate::recover::decision::{Accepted, Decision, decide};
-use crate::recover::found::FoundDir;
-use crate::recover::old_signs;
-use crate::recover::outdated_vote::outdated_vote;
-use crate::recover::partition_dir::Apply;
-use crate::recover::survey::Survey;
+use crate::recover::apply::lost_end_hints;
+use crate::recover::apply::partition_dir::Apply;
+use crate::recover::apply::steps::Applied;
+use crate::recover::decide::decision::{Accepted, Decision, decide};
+use crate::recover::decide::outdated_vote::outdated_vote;
+use crate::recover::decide::survey::Survey;
+use crate::recover::read::found_dir::FoundDir;
 use crate::values::config::{LogConfig, Role};
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::outcome::open_error::OpenError;
@@ -55,7 +55,7 @@ pub(crate) fn recover<'a>(
         let span = Span::current();
         span.record("scanned", field::debug(report.scanned)).record("batches", report.batches);
 
-        old_signs::correct(disk, part_dir, &mut found, &survey).await?;
+        lost_end_hints::correct(disk, part_dir, &mut found, &survey).await?;
         let mut apply = Apply { disk, rt: &**dir.rt(), part_dir, found: &found, report: &mut report };
         let applied = apply.apply(&mut survey).await?;
         span.record("end", survey.gathered.end.0);

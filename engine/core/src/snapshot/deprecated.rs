@@ -3,7 +3,9 @@
 
 use crate::contents::catalog::Catalog;
 use crate::files::snapshot::inspect;
-use crate::recover::{choose_snapshot, unused_snapshots};
+use crate::recover::apply::unused_snapshots;
+use crate::recover::decide::choose_snapshot;
+use crate::recover::read::log_extent;
 use crate::values::ids::SnapshotId;
 use crate::values::snapshot::head;
 use crate::values::snapshot::refusal::SnapshotRefusal;
@@ -20,7 +22,7 @@ pub type Inspected = head::Inspected;
 #[deprecated(
     note = "only recovery needs this; call `MetadataLog::open`, whose report says what was found and done"
 )]
-pub type LogExtent = choose_snapshot::LogExtent;
+pub type LogExtent = log_extent::LogExtent;
 
 /// Reasons why a snapshot that ends above the log end may replace the log.
 #[deprecated(

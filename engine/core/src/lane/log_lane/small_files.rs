@@ -8,7 +8,7 @@ use crate::contents::state::{STATE_FILE, State};
 use crate::files::steps::FILE_MODE;
 use crate::lane::shared::state::{LogLane, StateFile};
 use crate::metrics::Metrics;
-use crate::recover::keep::empty_cut_dir;
+use crate::recover::apply::cut_copies::empty_cut_dir;
 use crate::values::error::{fences, reason};
 use crate::values::ids::Offset;
 use crate::values::target::target;

@@ -16,7 +16,7 @@ use crate::lane::log_lane::commit::newest_epoch;
 use crate::lane::shared::ops::{Asked, LogOp, TruncateTo};
 use crate::lane::shared::order::Order;
 use crate::lane::shared::state::LogLane;
-use crate::recover::index_files::IndexFiles;
+use crate::recover::read::index_files::IndexFiles;
 use crate::values::error::reason;
 use crate::values::ids::Offset;
 use crate::values::outcome::append::AppendError;

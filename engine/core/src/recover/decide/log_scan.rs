@@ -1,11 +1,11 @@
 //! The pass of an open over the segments: how they continue each other, and where the log ends. Writes nothing.
 
-use crate::recover::begin::{Begin, from_scratch};
-use crate::recover::damage::Damage;
-use crate::recover::found::{FoundDir, FoundSegment};
-use crate::recover::index_files::IndexFiles;
-use crate::recover::known_segment::KnownSegment;
-use crate::recover::scan::{self, Expected, Fault, Gathered, SegmentStart};
+use crate::recover::decide::damage::Damage;
+use crate::recover::read::found_dir::{FoundDir, FoundSegment};
+use crate::recover::read::index_files::IndexFiles;
+use crate::recover::read::known_segment::KnownSegment;
+use crate::recover::read::scan::{self, Expected, Fault, Gathered, SegmentStart};
+use crate::recover::read::scan_start::{Begin, from_scratch};
 use crate::values::config::{LogConfig, Role};
 use crate::values::ids::Offset;
 use crate::values::outcome::open_error::OpenError;

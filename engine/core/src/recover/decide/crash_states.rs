@@ -4,10 +4,10 @@
 //! rule here is as narrow as the files allow, and `signs` keeps what it explains as a hint.
 
 use crate::contents::state::LastBatch;
-use crate::recover::choose_snapshot::LogExtent;
-use crate::recover::found::FoundDir;
-use crate::recover::index_files::IndexFiles;
-use crate::recover::membership::Membership;
+use crate::recover::decide::membership::Membership;
+use crate::recover::read::found_dir::FoundDir;
+use crate::recover::read::index_files::IndexFiles;
+use crate::recover::read::log_extent::LogExtent;
 use crate::values::ids::Offset;
 use kraftlog_codecs::quorum::QuorumState;
 

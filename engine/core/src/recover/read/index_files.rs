@@ -2,7 +2,7 @@
 //!
 //! They are caches: a file with an invalid entry counts as missing, and open rebuilds it.
 
-use crate::recover::found::small_file;
+use crate::recover::read::found_dir::small_file;
 use crate::values::ids::Offset;
 use kraftlog_codecs::index::{
     INDEX_BYTES_MAX, OffsetEntry, OffsetIndex, TIME_INDEX_BYTES_MAX, TimeEntry, TimeIndex,

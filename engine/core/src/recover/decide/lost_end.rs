@@ -15,9 +15,9 @@
 
 use crate::contents::epochs::epoch_at;
 use crate::contents::state::STATE_FILE;
-use crate::recover::crash_states::LogEnd;
-use crate::recover::found::FoundDir;
-use crate::recover::index_files::IndexFiles;
+use crate::recover::decide::crash_states::LogEnd;
+use crate::recover::read::found_dir::FoundDir;
+use crate::recover::read::index_files::IndexFiles;
 use crate::values::ids::{Offset, SnapshotId};
 use crate::values::outcome::open_error::Evidence;
 use kraftlog_codecs::names;

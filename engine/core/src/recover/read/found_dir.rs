@@ -3,16 +3,13 @@
 use crate::contents::catalog::Catalog;
 use crate::contents::state::{STATE_BYTES_MAX, STATE_FILE, State};
 use crate::contents::vote::{Forgotten, NEW_VOTER_FILE, OwnId};
-use crate::recover::choose_snapshot::{LogExtent, SnapshotPlan, Truncation, choose};
-use crate::recover::kafka_signs;
-use crate::recover::kafka_signs::KafkaSign;
-use crate::values::config::{LogConfig, Role};
+use crate::recover::read::kafka_signs;
+use crate::recover::read::kafka_signs::KafkaSign;
+use crate::values::config::LogConfig;
 use crate::values::error::not_a_file;
 use crate::values::ids::{NodeId, Offset, SnapshotId};
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::StateFault;
-use crate::values::snapshot::head::Inspected;
-use crate::values::snapshot::refusal::SnapshotRefusal;
 use kraftlog_codecs::epochs::{EpochEntry, EpochsError};
 use kraftlog_codecs::index::INDEX_BYTES_MAX;
 use kraftlog_codecs::meta_properties::MetaProperties;
@@ -120,23 +117,6 @@ impl FoundDir {
     /// The snapshot that was replacing the log. Without its file, the replacement has not removed anything.
     pub(crate) fn intent(&self) -> Option<SnapshotId> {
         self.state.as_ref()?.intent.filter(|id| self.catalog.len_of(*id).is_some())
-    }
-
-    /// Decides how a log with this extent starts. An observer can fetch its records again, so any newer snapshot may replace them.
-    pub(crate) fn choose_start(
-        &self,
-        extent: LogExtent,
-        snapshots: &[Inspected],
-        role: Role,
-    ) -> Result<SnapshotPlan, SnapshotRefusal> {
-        let kafka_was_here = self.kafka_was_here() || role == Role::Observer;
-        let truncation = Truncation { intent: self.intent(), kafka_was_here };
-
-        let mut plan = choose(extent, snapshots, self.catalog.deleted(), truncation)?;
-        if let Some(state) = self.current_state() {
-            plan.start_at(state.start, snapshots);
-        }
-        Ok(plan)
     }
 
     pub(crate) fn kafka_was_here(&self) -> bool {

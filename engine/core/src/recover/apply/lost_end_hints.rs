@@ -7,8 +7,8 @@
 //! No step here needs free space.
 
 use crate::files::steps::FILE_MODE;
-use crate::recover::found::FoundDir;
-use crate::recover::survey::Survey;
+use crate::recover::decide::survey::Survey;
+use crate::recover::read::found_dir::FoundDir;
 use crate::values::error::fences;
 use crate::values::ids::Offset;
 use kraftlog_codecs::{epochs, names};
@@ -17,7 +17,7 @@ use kraftlog_io::{Disk, IoError, IoErrorKind, atomic};
 use std::path::Path;
 
 /// The changes are durable on return, and `found` has the new name of a producer snapshot.
-pub(super) async fn correct(
+pub(crate) async fn correct(
     disk: &dyn Disk,
     part_dir: &Path,
     found: &mut FoundDir,

@@ -4,8 +4,8 @@
 //! leader of the same epoch, and two voters would commit different records at one offset.
 
 use crate::contents::vote::OwnId;
-use crate::recover::found::FoundDir;
-use crate::recover::membership::{Membership, voter_ids};
+use crate::recover::decide::membership::{Membership, voter_ids};
+use crate::recover::read::found_dir::FoundDir;
 use crate::values::config::LogConfig;
 use crate::values::ids::VoterSet;
 use crate::values::outcome::open_error::OpenError;

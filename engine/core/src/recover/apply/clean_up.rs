@@ -1,8 +1,8 @@
 //! The last step of recovery, after the state file: removes files that the log does not need any more.
 
-use crate::recover::choose_snapshot::SnapshotPlan;
-use crate::recover::partition_dir::Apply;
-use crate::recover::unused_snapshots::set_aside;
+use crate::recover::apply::partition_dir::Apply;
+use crate::recover::apply::unused_snapshots::set_aside;
+use crate::recover::decide::choose_snapshot::SnapshotPlan;
 use crate::values::ids::Offset;
 use kraftlog_codecs::names;
 use kraftlog_io::IoError;

@@ -6,7 +6,7 @@
 //! Only headers are examined, because records can have any bytes.
 
 use crate::files::steps::SECTOR_BYTES;
-use crate::recover::following::DataEnd;
+use crate::recover::read::after_bad_batch::DataEnd;
 use crate::values::ids::Offset;
 use bytes::{Buf, BytesMut};
 use kraftlog_codecs::batch::{BatchHeader, HEADER_BYTES};

@@ -10,11 +10,11 @@
 use crate::contents::epochs::epoch_at;
 use crate::contents::state::{LastBatch, State};
 use crate::files::steps::SECTOR_BYTES;
-use crate::recover::following;
-use crate::recover::following::{DataEnd, Follower, Following};
-use crate::recover::foreign_bytes;
-use crate::recover::found::FoundSegment;
-use crate::recover::scan::{Fault, Gathered};
+use crate::recover::read::after_bad_batch;
+use crate::recover::read::after_bad_batch::{DataEnd, Follower, Following};
+use crate::recover::read::foreign_bytes;
+use crate::recover::read::found_dir::FoundSegment;
+use crate::recover::read::scan::{Fault, Gathered};
 use crate::values::config::Role;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::open_error::{OpenError, ValidAfter};
@@ -56,7 +56,7 @@ impl Damage<'_> {
     /// # Errors
     /// What is damaged, if acknowledged batches may be.
     pub(crate) async fn judge(&self) -> Result<DataEnd, OpenError> {
-        let data_end = following::data_end(self.file, self.position, self.file_len).await?;
+        let data_end = after_bad_batch::data_end(self.file, self.position, self.file_len).await?;
         if self.role == Role::Observer {
             return Ok(data_end);
         }
@@ -85,15 +85,20 @@ impl Damage<'_> {
             && !foreign_bytes::are_at(self.file, self.position, expected, data_end).await?;
         let epoch = self.gathered.last_epoch;
         let next = self.position + 1;
-        match following::find_follower(self.file, self.file_len, next, expected, epoch).await? {
+        match after_bad_batch::find_follower(self.file, self.file_len, next, expected, epoch).await? {
             Following::Nothing if is_one_group => Ok(Verdict::TornWrite),
             Following::Nothing | Following::Unknown => Ok(Verdict::Corrupt(None)),
             Following::Valid(follower) => {
                 let is_durable = self.state.is_none_or(|state| expected < state.durable_end);
                 let is_torn = !is_durable
                     && is_one_group
-                    && following::has_lost_sector(self.file, self.position, expected, follower.position)
-                        .await?;
+                    && after_bad_batch::has_lost_sector(
+                        self.file,
+                        self.position,
+                        expected,
+                        follower.position,
+                    )
+                    .await?;
                 match is_torn {
                     true => Ok(Verdict::TornWrite),
                     false => Ok(Verdict::Corrupt(Some(valid_after(follower, follower.position)))),
@@ -107,7 +112,7 @@ impl Damage<'_> {
         let (expected, epoch) = (self.gathered.end, self.gathered.last_epoch);
         for later in self.later {
             let file = self.disk.open(&later.path, OpenHow::Read).await?;
-            match following::find_follower(&*file, later.len, 0, expected, epoch).await? {
+            match after_bad_batch::find_follower(&*file, later.len, 0, expected, epoch).await? {
                 Following::Nothing => {}
                 Following::Valid(follower) => {
                     return Ok(Some(Verdict::Corrupt(Some(valid_after(follower, 0)))));
@@ -127,7 +132,7 @@ impl Damage<'_> {
         let bytes_lost = SECTOR_BYTES - self.position % SECTOR_BYTES;
         let bits_kept = 8 * 8_u64.saturating_sub(bytes_lost);
         let kept = self.gathered.end.0 & ((1 << bits_kept) - 1);
-        Ok(found.0 == kept && following::sector_is_zero_from(self.file, self.position).await?)
+        Ok(found.0 == kept && after_bad_batch::sector_is_zero_from(self.file, self.position).await?)
     }
 
     pub(crate) fn refusal(&self, valid_after: Option<ValidAfter>) -> OpenError {

@@ -1,7 +1,7 @@
 //! The partition directory while recovery changes it, and the smallest steps of that.
 
 use crate::files::steps::FILE_MODE;
-use crate::recover::found::FoundDir;
+use crate::recover::read::found_dir::FoundDir;
 use crate::values::outcome::open_report::OpenReport;
 use kraftlog_io::{Disk, IoError, Rt, atomic};
 use std::path::Path;

@@ -5,28 +5,13 @@
 //!
 //! Programs can build the types of this file through their deprecated names in `snapshot`, so they cannot get new fields.
 
+use crate::recover::read::found_dir::FoundDir;
+use crate::recover::read::log_extent::LogExtent;
+use crate::values::config::Role;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::snapshot::fault::SnapshotFault;
 use crate::values::snapshot::head::Inspected;
 use crate::values::snapshot::refusal::SnapshotRefusal;
-
-/// The valid part of the log.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct LogExtent {
-    /// Base offset of the first segment; 0 for a directory without one.
-    pub first_base: Offset,
-    /// Log end offset, after a torn write was truncated.
-    pub end: Offset,
-    /// Epoch of the last batch, 0 if there is none.
-    pub last_epoch: Epoch,
-}
-
-impl LogExtent {
-    /// True if the log can continue this snapshot.
-    pub fn reaches(self, id: SnapshotId) -> bool {
-        (self.first_base..=self.end).contains(&id.end_offset)
-    }
-}
 
 /// Reasons why a snapshot that ends above the log end may replace the log. Without one, the log has lost
 /// records.
@@ -64,6 +49,25 @@ impl SnapshotPlan {
         let usable = inspected.iter().filter(|found| found.content.is_ok()).map(|found| found.id);
         self.stale = usable.filter(|id| id.end_offset < start).collect();
         self.start = start;
+    }
+}
+
+impl FoundDir {
+    /// Decides how a log with this extent starts. An observer can fetch its records again, so any newer snapshot may replace them.
+    pub(crate) fn choose_start(
+        &self,
+        extent: LogExtent,
+        snapshots: &[Inspected],
+        role: Role,
+    ) -> Result<SnapshotPlan, SnapshotRefusal> {
+        let kafka_was_here = self.kafka_was_here() || role == Role::Observer;
+        let truncation = Truncation { intent: self.intent(), kafka_was_here };
+
+        let mut plan = choose(extent, snapshots, self.catalog.deleted(), truncation)?;
+        if let Some(state) = self.current_state() {
+            plan.start_at(state.start, snapshots);
+        }
+        Ok(plan)
     }
 }
 

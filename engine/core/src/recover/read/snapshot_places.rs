@@ -14,7 +14,7 @@ pub fn is_in_place(header: &BatchHeader, id: SnapshotId, next: i64) -> bool {
 }
 
 /// Reads the header of each batch.
-pub(super) async fn are_right(disk: &dyn Disk, part_dir: &Path, id: SnapshotId) -> Result<bool, IoError> {
+pub(crate) async fn are_right(disk: &dyn Disk, part_dir: &Path, id: SnapshotId) -> Result<bool, IoError> {
     let file = disk.open(&checkpoint_path(part_dir, id), OpenHow::Read).await?;
     let len = file.len().await?;
 

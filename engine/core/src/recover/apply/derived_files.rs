@@ -5,9 +5,9 @@
 use crate::contents::epochs::{EpochCache, epoch_at};
 use crate::contents::segment::{Indexer, Segment, encode_time_index};
 use crate::files::steps::FILE_MODE;
-use crate::recover::known_segment::KnownSegment;
-use crate::recover::partition_dir::Apply;
-use crate::recover::survey::Survey;
+use crate::recover::apply::partition_dir::Apply;
+use crate::recover::decide::survey::Survey;
+use crate::recover::read::known_segment::KnownSegment;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::snapshot::head::Inspected;
 use bytes::Bytes;

@@ -1,9 +1,9 @@
 //! A segment as recovery knows it: its valid bytes, its indexes, and which index files must be replaced.
 
 use crate::contents::segment::Indexer;
-use crate::recover::found::FoundSegment;
-use crate::recover::index_files::IndexFiles;
-use crate::recover::scan::Scanned;
+use crate::recover::read::found_dir::FoundSegment;
+use crate::recover::read::index_files::IndexFiles;
+use crate::recover::read::scan::Scanned;
 use crate::values::ids::Offset;
 use kraftlog_codecs::index::{OFFSET_ENTRY_BYTES, OffsetEntry, TIME_ENTRY_BYTES, TimeEntry};
 use std::path::PathBuf;

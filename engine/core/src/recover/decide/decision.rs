@@ -2,14 +2,14 @@
 
 use crate::contents::control::ControlHistory;
 use crate::contents::vote::OwnId;
-use crate::recover::crash_states::LogEnd;
-use crate::recover::found::{self, FoundDir};
-use crate::recover::membership::{Membership, voter_ids};
-use crate::recover::node_id::own_id;
-use crate::recover::signs::{Conclusion, Signs};
-use crate::recover::snapshot_places;
-use crate::recover::survey::{Survey, lost_records, survey};
-use crate::recover::voters::{check_static_voters, control_history};
+use crate::recover::decide::crash_states::LogEnd;
+use crate::recover::decide::lost_end::{Conclusion, Signs};
+use crate::recover::decide::membership::{Membership, voter_ids};
+use crate::recover::decide::node_id::own_id;
+use crate::recover::decide::survey::{Survey, lost_records, survey};
+use crate::recover::decide::voters::{check_static_voters, control_history};
+use crate::recover::read::found_dir::{self, FoundDir};
+use crate::recover::read::snapshot_places;
 use crate::values::config::{LogConfig, Role};
 use crate::values::ids::{Offset, VoterSet};
 use crate::values::outcome::open_error::OpenError;
@@ -50,7 +50,7 @@ pub(crate) fn decide<'a>(
     config: &'a LogConfig,
 ) -> BoxFuture<'a, Result<Decision, OpenError>> {
     Box::pin(async move {
-        let found = found::look(disk, part_dir, config).await?;
+        let found = found_dir::look(disk, part_dir, config).await?;
         let reading = Reading::of(disk, part_dir, config, found).await?;
         let accepted = reading.accept(disk, part_dir, config).await?;
 

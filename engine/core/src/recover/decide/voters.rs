@@ -1,7 +1,7 @@
 //! The voters and kraft.version that a directory has recorded.
 
 use crate::contents::control::ControlHistory;
-use crate::recover::survey::Survey;
+use crate::recover::decide::survey::Survey;
 use crate::values::config::{LogConfig, Role};
 use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::batch::Batch;

@@ -12,15 +12,15 @@ use crate::contents::state::{STATE_FILE, State};
 use crate::files::active_segment::ActiveSegment;
 use crate::files::snapshot::publish::sync_copied;
 use crate::files::steps::{check_len_max, remove_segment};
-use crate::recover::derived_files::{IndexesWritten, SegmentKind};
-use crate::recover::full_disk::{BLOCK_BYTES, needs_space};
-use crate::recover::kafka_signs::KafkaSign;
-use crate::recover::keep::{self, End, Held};
-use crate::recover::known_segment::KnownSegment;
-use crate::recover::partition_dir::Apply;
-use crate::recover::pass::TruncateAt;
-use crate::recover::survey::Survey;
-use crate::recover::unused_snapshots::remove_left_overs;
+use crate::recover::apply::cut_copies::{self, End, Held};
+use crate::recover::apply::derived_files::{IndexesWritten, SegmentKind};
+use crate::recover::apply::full_disk::{BLOCK_BYTES, needs_space};
+use crate::recover::apply::partition_dir::Apply;
+use crate::recover::apply::unused_snapshots::remove_left_overs;
+use crate::recover::decide::log_scan::TruncateAt;
+use crate::recover::decide::survey::Survey;
+use crate::recover::read::kafka_signs::KafkaSign;
+use crate::recover::read::known_segment::KnownSegment;
 use crate::values::ids::{Offset, SnapshotId};
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::TornTail;
@@ -119,7 +119,7 @@ impl Apply<'_> {
         file.set_len(at.position).await?;
         file.sync_all().await?;
         self.disk.sync_dir(self.part_dir).await?;
-        kept.extend(keep::write_held(self.disk, self.part_dir, held).await?);
+        kept.extend(cut_copies::write_held(self.disk, self.part_dir, held).await?);
         self.report.zero_tail_bytes = known.file_len - at.data_end;
         known.file_len = at.position;
         if bytes > 0 || !survey.after_truncation.is_empty() {
@@ -144,18 +144,18 @@ impl Apply<'_> {
         data_end: u64,
     ) -> Result<(Vec<PathBuf>, Vec<Held>), IoError> {
         let now = self.rt.now().as_millis();
-        match keep::keep(self.disk, self.part_dir, ends, now).await {
+        match cut_copies::keep(self.disk, self.part_dir, ends, now).await {
             Err(cause) if cause.kind() == IoErrorKind::NoSpace => {}
             kept => return Ok((kept?, Vec::new())),
         }
         file.set_len(data_end).await?;
         file.sync_all().await?;
-        keep::empty_cut_dir(self.disk, self.part_dir).await?;
-        match keep::keep(self.disk, self.part_dir, ends, now).await {
+        cut_copies::empty_cut_dir(self.disk, self.part_dir).await?;
+        match cut_copies::keep(self.disk, self.part_dir, ends, now).await {
             Err(cause) if cause.kind() == IoErrorKind::NoSpace => {
                 // Copies of a part of the bytes.
-                keep::empty_cut_dir(self.disk, self.part_dir).await?;
-                Ok((Vec::new(), keep::hold(self.disk, ends, now).await?))
+                cut_copies::empty_cut_dir(self.disk, self.part_dir).await?;
+                Ok((Vec::new(), cut_copies::hold(self.disk, ends, now).await?))
             }
             kept => Ok((kept?, Vec::new())),
         }

@@ -1,0 +1,11 @@
+pub(crate) mod choose_snapshot;
+pub(crate) mod crash_states;
+pub(crate) mod damage;
+pub(crate) mod decision;
+pub(crate) mod log_scan;
+pub(crate) mod lost_end;
+pub(crate) mod membership;
+pub(crate) mod node_id;
+pub(crate) mod outdated_vote;
+pub(crate) mod survey;
+pub(crate) mod voters;

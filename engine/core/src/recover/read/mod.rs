@@ -1,0 +1,11 @@
+pub(crate) mod after_bad_batch;
+pub(crate) mod batch_reader;
+pub(crate) mod foreign_bytes;
+pub(crate) mod found_dir;
+pub(crate) mod index_files;
+pub(crate) mod kafka_signs;
+pub(crate) mod known_segment;
+pub(crate) mod log_extent;
+pub(crate) mod scan;
+pub(crate) mod scan_start;
+pub(crate) mod snapshot_places;
