@@ -3,7 +3,7 @@
 //! No checksum covers a base offset, and damage often reaches into the next batch. A wrong one would hide all later batches, and make the
 //! log look longer than it is.
 
-use crate::recover::read::after_bad_batch::{Following, find_follower};
+use crate::recover::read::after_bad_batch::{AfterBadBatch, find_valid_batches};
 use crate::recover::read::batch_reader::BatchReader;
 use crate::recover::read::scan::Scanned;
 use crate::values::ids::{Epoch, Offset};
@@ -31,8 +31,8 @@ pub(super) async fn search(
 ) -> Result<Skipped, IoError> {
     let mut intact = Vec::new();
     while intact.len() < DOUBTFUL_MAX
-        && let Following::Valid(found) =
-            find_follower(file, scanned.file_len, after, from, Epoch::ZERO).await?
+        && let AfterBadBatch::Valid(found) =
+            find_valid_batches(file, scanned.file_len, after, from, Epoch::ZERO).await?
         && let Some(header) = intact_batch(file, found.position).await?
     {
         let end = Offset(header.next_offset());

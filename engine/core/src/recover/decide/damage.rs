@@ -11,7 +11,7 @@ use crate::contents::epochs::epoch_at;
 use crate::contents::state::{LastBatch, State};
 use crate::files::steps::SECTOR_BYTES;
 use crate::recover::read::after_bad_batch;
-use crate::recover::read::after_bad_batch::{DataEnd, Follower, Following};
+use crate::recover::read::after_bad_batch::{AfterBadBatch, DataEnd, ValidBatches};
 use crate::recover::read::foreign_bytes;
 use crate::recover::read::found_dir::FoundSegment;
 use crate::recover::read::scan::{Fault, Gathered};
@@ -85,23 +85,18 @@ impl Damage<'_> {
             && !foreign_bytes::are_at(self.file, self.position, expected, data_end).await?;
         let epoch = self.gathered.last_epoch;
         let next = self.position + 1;
-        match after_bad_batch::find_follower(self.file, self.file_len, next, expected, epoch).await? {
-            Following::Nothing if is_one_group => Ok(Verdict::TornWrite),
-            Following::Nothing | Following::Unknown => Ok(Verdict::Corrupt(None)),
-            Following::Valid(follower) => {
+        match after_bad_batch::find_valid_batches(self.file, self.file_len, next, expected, epoch).await? {
+            AfterBadBatch::Nothing if is_one_group => Ok(Verdict::TornWrite),
+            AfterBadBatch::Nothing | AfterBadBatch::Unknown => Ok(Verdict::Corrupt(None)),
+            AfterBadBatch::Valid(valid) => {
                 let is_durable = self.state.is_none_or(|state| expected < state.durable_end);
                 let is_torn = !is_durable
                     && is_one_group
-                    && after_bad_batch::has_lost_sector(
-                        self.file,
-                        self.position,
-                        expected,
-                        follower.position,
-                    )
-                    .await?;
+                    && after_bad_batch::has_lost_sector(self.file, self.position, expected, valid.position)
+                        .await?;
                 match is_torn {
                     true => Ok(Verdict::TornWrite),
-                    false => Ok(Verdict::Corrupt(Some(valid_after(follower, follower.position)))),
+                    false => Ok(Verdict::Corrupt(Some(valid_after(valid, valid.position)))),
                 }
             }
         }
@@ -112,12 +107,12 @@ impl Damage<'_> {
         let (expected, epoch) = (self.gathered.end, self.gathered.last_epoch);
         for later in self.later {
             let file = self.disk.open(&later.path, OpenHow::Read).await?;
-            match after_bad_batch::find_follower(&*file, later.len, 0, expected, epoch).await? {
-                Following::Nothing => {}
-                Following::Valid(follower) => {
-                    return Ok(Some(Verdict::Corrupt(Some(valid_after(follower, 0)))));
+            match after_bad_batch::find_valid_batches(&*file, later.len, 0, expected, epoch).await? {
+                AfterBadBatch::Nothing => {}
+                AfterBadBatch::Valid(valid) => {
+                    return Ok(Some(Verdict::Corrupt(Some(valid_after(valid, 0)))));
                 }
-                Following::Unknown => return Ok(Some(Verdict::Corrupt(None))),
+                AfterBadBatch::Unknown => return Ok(Some(Verdict::Corrupt(None))),
             }
         }
         // Kafka creates a segment before it has synced the one before.
@@ -186,8 +181,8 @@ impl Damage<'_> {
     }
 }
 
-fn valid_after(follower: Follower, position: u64) -> ValidAfter {
-    let Follower { base, last, batches, .. } = follower;
+fn valid_after(valid: ValidBatches, position: u64) -> ValidAfter {
+    let ValidBatches { base, last, batches, .. } = valid;
     ValidAfter { position, first: base, last, batches }
 }
 

@@ -5,7 +5,7 @@ use crate::recover::read::found_dir::{FoundDir, FoundSegment};
 use crate::recover::read::index_files::IndexFiles;
 use crate::recover::read::known_segment::KnownSegment;
 use crate::recover::read::scan::{self, Expected, Fault, Gathered, SegmentStart};
-use crate::recover::read::scan_start::{Begin, from_scratch};
+use crate::recover::read::scan_start::{ScanStart, from_scratch};
 use crate::values::config::{LogConfig, Role};
 use crate::values::ids::Offset;
 use crate::values::outcome::open_error::OpenError;
@@ -43,7 +43,7 @@ impl ExplainedGaps {
 }
 
 /// The pass over the segments.
-pub(super) struct Pass<'a> {
+pub(super) struct LogScan<'a> {
     pub(super) disk: &'a dyn Disk,
     pub(super) part_dir: &'a Path,
     pub(super) config: &'a LogConfig,
@@ -70,7 +70,7 @@ enum Join {
     Broken,
 }
 
-impl Pass<'_> {
+impl LogScan<'_> {
     /// Reads the segments from number `at` on, the first of them from `start`. Stops where the log must be
     /// truncated.
     pub(super) async fn run(
@@ -89,7 +89,7 @@ impl Pass<'_> {
                 }
                 Join::UnfinishedDelete => {
                     self.deleted.extend(self.segments.drain(..at));
-                    let Begin { gathered, before, .. } = from_scratch(&self.segments);
+                    let ScanStart { gathered, before, .. } = from_scratch(&self.segments);
                     (self.gathered, self.known, at) = (gathered, before, 0);
                     continue;
                 }

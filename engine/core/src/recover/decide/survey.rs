@@ -4,13 +4,13 @@ use crate::contents::catalog::checkpoint_path;
 use crate::contents::state::State;
 use crate::files::snapshot::inspect::{inspect_all, verify};
 use crate::recover::decide::choose_snapshot::SnapshotPlan;
-use crate::recover::decide::log_scan::{ExplainedGaps, Pass, TruncateAt};
+use crate::recover::decide::log_scan::{ExplainedGaps, LogScan, TruncateAt};
 use crate::recover::decide::lost_end::Sign;
 use crate::recover::read::found_dir::{FoundDir, FoundSegment};
 use crate::recover::read::known_segment::KnownSegment;
 use crate::recover::read::log_extent::LogExtent;
 use crate::recover::read::scan::{Gathered, NewerRecord};
-use crate::recover::read::scan_start::{Begin, from_scratch, resume};
+use crate::recover::read::scan_start::{ScanStart, from_scratch, resume};
 use crate::values::config::{LogConfig, Role};
 use crate::values::ids::{Offset, SnapshotId};
 use crate::values::outcome::open_error::{Evidence, OpenError};
@@ -61,17 +61,17 @@ pub(crate) fn survey<'a>(
 ) -> BoxFuture<'a, Result<Survey, OpenError>> {
     Box::pin(async move {
         let inspected = inspect_all(disk, part_dir, &found.catalog).await?;
-        let resumed = begin_with_hints(disk, part_dir, config, found, &inspected).await?;
+        let resumed = resume_if_possible(disk, part_dir, config, found, &inspected).await?;
         let is_resumed = resumed.is_some();
         let begin = resumed.unwrap_or_else(|| from_scratch(&found.segments));
         let begun_at = (begin.segment, begin.start.position);
 
-        let mut pass = Pass {
+        let mut scan = LogScan {
             disk,
             part_dir,
             config,
             found,
-            // A pass resumes only if the state file knows all segments.
+            // A scan resumes only if the state file knows all segments.
             explained_gaps: if is_resumed { ExplainedGaps::None } else { explained_gaps(found, &inspected) },
             segments: found.segments.clone(),
             deleted: Vec::new(),
@@ -79,14 +79,14 @@ pub(crate) fn survey<'a>(
             known: begin.before,
             batches: 0,
         };
-        let truncate_at = pass.run(begin.segment, begin.start).await?;
+        let truncate_at = scan.run(begin.segment, begin.start).await?;
         // These refusals come before those of the snapshots, because they say best what is wrong.
-        check_records(&pass)?;
+        check_records(&scan)?;
 
-        let extent = pass.gathered.extent(pass.segments.first().map(|first| first.base));
+        let extent = scan.gathered.extent(scan.segments.first().map(|first| first.base));
         let plan = found.choose_start(extent, &inspected, config.role)?;
         if let Some(id) = plan.truncate_fully_to {
-            check_replacement(&pass, id, extent).await?;
+            check_replacement(&scan, id, extent).await?;
         }
 
         let is_clean = found.current_state().is_some_and(|state| state.clean) && truncate_at.is_none();
@@ -95,30 +95,30 @@ pub(crate) fn survey<'a>(
             (true, false) => Scanned::SinceDurable,
             (true, true) => Scanned::Tail,
         };
-        let after_truncation = truncate_at.as_ref().map(|at| pass.segments.split_off(at.segment + 1));
+        let after_truncation = truncate_at.as_ref().map(|at| scan.segments.split_off(at.segment + 1));
         Ok(Survey {
-            segments: pass.known,
-            deleted: pass.deleted,
+            segments: scan.known,
+            deleted: scan.deleted,
             truncate_at,
             after_truncation: after_truncation.unwrap_or_default(),
-            gathered: pass.gathered,
+            gathered: scan.gathered,
             plan,
             inspected,
             scanned,
-            batches: pass.batches,
+            batches: scan.batches,
             rewrite_from: (scanned != Scanned::Tail).then_some(begun_at),
         })
     })
 }
 
-/// A pass that begins with the last durable batch, if the state file allows that.
-async fn begin_with_hints(
+/// A scan that begins with the last durable batch, if the state file allows that.
+async fn resume_if_possible(
     disk: &dyn Disk,
     part_dir: &Path,
     config: &LogConfig,
     found: &FoundDir,
     inspected: &[Inspected],
-) -> Result<Option<Begin>, IoError> {
+) -> Result<Option<ScanStart>, IoError> {
     // The state file knows nothing of the records before its log start.
     let state = found.current_state().filter(|state| !starts_before(state, &found.segments, inspected));
     let Some(state) = state else { return Ok(None) };
@@ -137,8 +137,8 @@ fn explained_gaps(found: &FoundDir, inspected: &[Inspected]) -> ExplainedGaps {
 }
 
 /// Refuses records that this build cannot continue, and a voter that lacks what its state file has recorded.
-fn check_records(pass: &Pass<'_>) -> Result<(), OpenError> {
-    let Pass { part_dir, config, found, gathered, known, .. } = pass;
+fn check_records(scan: &LogScan<'_>) -> Result<(), OpenError> {
+    let LogScan { part_dir, config, found, gathered, known, .. } = scan;
     let is_replaced = found.intent().is_some();
     refuse_newer(part_dir, gathered)?;
 
@@ -170,10 +170,10 @@ pub(super) fn lost_records(
 }
 
 /// Refuses a snapshot that replaces the log, if it lacks committed records or is damaged.
-async fn check_replacement(pass: &Pass<'_>, id: SnapshotId, log: LogExtent) -> Result<(), OpenError> {
-    let path = checkpoint_path(pass.part_dir, id);
-    if let Some(state) = &pass.found.state
-        && pass.config.role == Role::Voter
+async fn check_replacement(scan: &LogScan<'_>, id: SnapshotId, log: LogExtent) -> Result<(), OpenError> {
+    let path = checkpoint_path(scan.part_dir, id);
+    if let Some(state) = &scan.found.state
+        && scan.config.role == Role::Voter
         && id.end_offset < state.committed
     {
         let (evidence, offset) = (Evidence::HighWatermark, state.committed);
@@ -181,8 +181,8 @@ async fn check_replacement(pass: &Pass<'_>, id: SnapshotId, log: LogExtent) -> R
     }
 
     // All of it is read, because its content is nowhere else afterwards.
-    let file = pass.disk.open(&path, OpenHow::Read).await?;
-    match verify(&*file, pass.found.catalog.len_of(id).unwrap_or(0)).await? {
+    let file = scan.disk.open(&path, OpenHow::Read).await?;
+    match verify(&*file, scan.found.catalog.len_of(id).unwrap_or(0)).await? {
         Ok(_) => Ok(()),
         Err(fault) => {
             let (log_start, log_end) = (log.first_base, log.end);

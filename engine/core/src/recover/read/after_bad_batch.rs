@@ -22,7 +22,7 @@ const _: () = assert!(CHUNK_BYTES.is_multiple_of(SECTOR_BYTES));
 
 /// The first valid batch after a bad one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Follower {
+pub(crate) struct ValidBatches {
     pub(crate) position: u64,
     pub(crate) base: Offset,
     /// Last offset of the batches that follow each other from there.
@@ -32,22 +32,22 @@ pub(crate) struct Follower {
 
 /// The result of a search for valid batches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Following {
+pub(crate) enum AfterBadBatch {
     Nothing,
-    Valid(Follower),
+    Valid(ValidBatches),
     /// There was too much to examine.
     Unknown,
 }
 
 /// Searches for a valid batch that could continue the log, from `position` on. CRCs are computed over at most
 /// twice the bytes that are searched.
-pub(crate) async fn find_follower(
+pub(crate) async fn find_valid_batches(
     file: &dyn File,
     file_len: u64,
     position: u64,
     expected: Offset,
     epoch: Epoch,
-) -> Result<Following, IoError> {
+) -> Result<AfterBadBatch, IoError> {
     let mut at = position;
     let mut gave_up = false;
     for _ in 0..WINDOWS_MAX {
@@ -61,7 +61,9 @@ pub(crate) async fn find_follower(
         let len = (file_len - at).min(WINDOW_BYTES);
         let buf = file.read_at(at, to_usize(len), BytesMut::new()).await?;
         match find_valid_batch(&buf, 0, expected.0, epoch.0, 2 * buf.len() as u64) {
-            Found::At(found) => return Ok(Following::Valid(follow(&buf[found..], at + found as u64))),
+            Found::At(found) => {
+                return Ok(AfterBadBatch::Valid(count_batches(&buf[found..], at + found as u64)));
+            }
             Found::None => {}
             Found::GaveUp => gave_up = true,
         }
@@ -70,7 +72,7 @@ pub(crate) async fn find_follower(
         }
         at += WINDOW_BYTES / 2;
     }
-    Ok(Following::Unknown)
+    Ok(AfterBadBatch::Unknown)
 }
 
 /// The next part of the file that was written. What is shorter than a window is read without asking the file
@@ -86,23 +88,23 @@ async fn next_written(file: &dyn File, file_len: u64, at: u64) -> Result<Option<
     Ok(data.map(|data| data.start..data.end.min(file_len)).filter(|data| !data.is_empty()))
 }
 
-fn nothing_or_unknown(gave_up: bool) -> Following {
-    if gave_up { Following::Unknown } else { Following::Nothing }
+fn nothing_or_unknown(gave_up: bool) -> AfterBadBatch {
+    if gave_up { AfterBadBatch::Unknown } else { AfterBadBatch::Nothing }
 }
 
 /// Counts the batches that follow each other from a valid one.
-fn follow(bytes: &[u8], position: u64) -> Follower {
-    let mut follower = Follower { position, base: Offset::ZERO, last: Offset::ZERO, batches: 0 };
+fn count_batches(bytes: &[u8], position: u64) -> ValidBatches {
+    let mut valid = ValidBatches { position, base: Offset::ZERO, last: Offset::ZERO, batches: 0 };
     for item in Batches::new(bytes) {
         let (_, Ok(batch)) = item else { break };
         let header = batch.header();
-        if follower.batches == 0 {
-            follower.base = Offset(header.base_offset);
+        if valid.batches == 0 {
+            valid.base = Offset(header.base_offset);
         }
-        follower.last = Offset(header.last_offset());
-        follower.batches += 1;
+        valid.last = Offset(header.last_offset());
+        valid.batches += 1;
     }
-    follower
+    valid
 }
 
 /// True if a sector between the bad batch at `position` and the batch at `next_valid` was never written.

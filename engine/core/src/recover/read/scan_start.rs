@@ -28,7 +28,7 @@ use std::path::Path;
 const CHUNK_BYTES: u64 = 64 << 10;
 
 /// Where the pass begins, and what is known of the log before.
-pub(crate) struct Begin {
+pub(crate) struct ScanStart {
     /// Number of the first segment that is read.
     pub(crate) segment: usize,
     pub(crate) start: SegmentStart,
@@ -38,9 +38,14 @@ pub(crate) struct Begin {
 }
 
 /// A pass over the complete log.
-pub(crate) fn from_scratch(segments: &[FoundSegment]) -> Begin {
+pub(crate) fn from_scratch(segments: &[FoundSegment]) -> ScanStart {
     let base = segments.first().map_or(Offset::ZERO, |segment| segment.base);
-    Begin { segment: 0, start: SegmentStart::front(base), gathered: Gathered::new(base), before: Vec::new() }
+    ScanStart {
+        segment: 0,
+        start: SegmentStart::front(base),
+        gathered: Gathered::new(base),
+        before: Vec::new(),
+    }
 }
 
 /// A pass that begins with the last durable batch; `None` if anything disagrees with the hints. Voters and
@@ -52,7 +57,7 @@ pub(crate) async fn resume(
     state: &State,
     segments: &[FoundSegment],
     snapshot_end: Option<Offset>,
-) -> Result<Option<Begin>, IoError> {
+) -> Result<Option<ScanStart>, IoError> {
     let Some(last) = state.last else { return Ok(None) };
     let was_checked = !config.check_records || state.checked_level == MetadataVersion::LATEST_TESTING.0;
     if !was_checked || state.intent.is_some() || state.is_segment_changed || !lengths_agree(state, segments) {
@@ -89,7 +94,7 @@ pub(crate) async fn resume(
     gathered.control = control;
     let Some(before) = unread(disk, part_dir, &segments[..=number]).await? else { return Ok(None) };
     let Some(start) = start_at(disk, part_dir, segment, last).await? else { return Ok(None) };
-    Ok(Some(Begin { segment: number, start, gathered, before }))
+    Ok(Some(ScanStart { segment: number, start, gathered, before }))
 }
 
 /// True if the directory has the recorded segments with the recorded lengths. After a clean close there are
