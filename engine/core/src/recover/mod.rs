@@ -12,7 +12,7 @@
 //! | zeros after the data | preallocated space: truncated |
 //! | empty segment that begins inside of the segment before it | a roll that failed: removed |
 //! | end below the recorded durable end or high watermark, or below a snapshot's end | `LostRecords`, `LostTail` |
-//! | end before an offset that another file proves, by the table in `signs` | `LostRecords`; an observer continues, and reports it |
+//! | end before an offset that another file proves, by the table in `decide/lost_end.rs` | `LostRecords`; an observer continues, and reports it |
 //! | end before an offset in a file that a crash can leave so | reported; the file is corrected |
 //! | complete batch at a wrong offset, or of a lower epoch; segments that do not meet | refused |
 //! | complete batch of another epoch than `kraftlog.state` or the epoch checkpoint has for it | `WrongEpoch` |
@@ -34,9 +34,13 @@
 //! | `.part`, `.deleted`, `.tmp` | removed durably, after all checks |
 //! | no free space | the log can be read; the files that were not written are reported |
 //!
-//! Recovery has two halves. `decision` reads and decides, and may refuse: then nothing was changed. `apply`
-//! changes what was decided. A crash during `apply` leaves a directory that the next open handles by the same
-//! table.
+//! Recovery has three parts, and `run` calls them. Each part imports only from those before it.
+//!
+//! | folder | what it does |
+//! | --- | --- |
+//! | `read` | lists the directory, and reads small files, indexes, and batches |
+//! | `decide` | says what to read next, and applies the table above. It may refuse the log; then no file has changed |
+//! | `apply` | changes the files. A crash here leaves a directory that the next open handles by the same table |
 
 pub(crate) mod apply;
 pub(crate) mod decide;

@@ -117,7 +117,7 @@ fn vote_without_log(found: &FoundDir, survey: &Survey) -> Option<Epoch> {
     epoch.filter(|epoch| is_empty && *epoch > Epoch::ZERO)
 }
 
-/// The snapshots that are left after the plan has removed or renamed some.
+/// The snapshots that the open log offers: those in `found`, without those that recovery removes or renames.
 pub(crate) fn offered(found: &Catalog, survey: &Survey) -> Catalog {
     let mut catalog = found.clone();
     for id in survey.plan.stale.iter().chain(survey.plan.set_aside.iter().map(|(id, _)| id)) {

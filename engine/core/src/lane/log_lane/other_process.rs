@@ -1,8 +1,13 @@
-//! Stops the log if another process has changed the active segment, or has taken its name or its directory away.
+//! Fences the log if another process has changed the active segment, or has removed or renamed it or its
+//! directory.
 //!
-//! A write to an open file succeeds also if no name leads to that file any more. So the lane looks before a vote, an epoch, a truncation,
-//! and a cleaning, and at a roll and a close. Groups share one full look in [`LOOK_EVERY`]. One that may change the length of the segment
-//! has at least a short one.
+//! A write to an open file succeeds even if that file has been removed. So the lane checks the segment before
+//! a vote, a new epoch, a truncation, and a cleaning, and at a roll and a close. The code calls such a check
+//! a *look*.
+//!
+//! Appends are checked less often. Once in [`LOOK_EVERY`], or after 256 groups if that is earlier, a group
+//! checks the name, the length, and the last bytes of the segment. A group that may extend the file always
+//! checks the length and the last bytes, because its write could hide a change.
 //!
 //! If records may be lost, the lane replaces `kraftlog.state` one last time. The next open then knows what was acknowledged.
 
@@ -16,15 +21,18 @@ use kraftlog_codecs::names;
 use kraftlog_io::{IoError, IoErrorKind, atomic};
 use std::time::Duration;
 
-/// One client that waits for each append sends several in this time, and a look needs system calls. `docs/durability.md` states it.
+/// The time between two full checks during appends. A check needs system calls, and even a client that waits
+/// for each append can send several appends in this time. `docs/durability.md` states this interval.
 const LOOK_EVERY: Duration = Duration::from_millis(1);
 
 impl LogLane {
-    /// Looks at the active segment, if the last look is too old. False if it has changed, or after an error: then
-    /// [`look_before_group`](LogLane::look_before_group) looks again and reports it.
+    /// Checks the active segment, if the last check is too old. Returns false if the segment has changed, or
+    /// after an error. [`look_before_group`](LogLane::look_before_group) then repeats the check, and reports
+    /// the cause.
     ///
-    /// Only for a prepared group. The file has zeros after its data, and a Kafka removes them when it opens the log. It appends only
-    /// later, so this interval is enough to find it in time.
+    /// Call this only for a group that fits into preallocated space. The file then has zeros after its data.
+    /// A Kafka node truncates these zeros when it opens the log, and appends only later. So one check in
+    /// [`LOOK_EVERY`] notices that node before it appends.
     pub(crate) async fn seems_unchanged(&mut self, written: u64, now: Duration) -> bool {
         if self.has_looked_recently(now) {
             return true;
@@ -38,7 +46,8 @@ impl LogLane {
         is_unchanged
     }
 
-    /// As [`fence_if_segment_changed`](LogLane::fence_if_segment_changed), for a group that is not prepared.
+    /// As [`fence_if_segment_changed`](LogLane::fence_if_segment_changed), for a group that may extend the
+    /// file or roll the segment. It leaves out the name of the file if the last full check is recent.
     pub(crate) async fn look_before_group(&mut self, now: Duration) -> Result<(), IoError> {
         if self.has_looked_recently(now) {
             return self.fence_if_changed(Look::Short).await;
@@ -49,13 +58,14 @@ impl LogLane {
         Ok(())
     }
 
-    /// Fences the log if another process has changed it. Nothing of that process is truncated. After any other error, the log
-    /// can still be used.
+    /// Fences the log if another process has changed the active segment. What that process has written stays
+    /// in the file. If the check itself fails, the log can still be used.
     pub(crate) async fn fence_if_segment_changed(&mut self) -> Result<(), IoError> {
         self.fence_if_changed(Look::Full).await
     }
 
-    /// Fences the log if its path leads to another directory, or to none. That one must not get a file.
+    /// Fences the log if its path now leads to another directory, or to none. The log must not create a file
+    /// in that other directory.
     pub(crate) async fn fence_if_other_dir(&self) -> Result<(), IoError> {
         self.check_dir().await.inspect_err(|cause| {
             if is_gone(cause) {
@@ -64,7 +74,8 @@ impl LogLane {
         })
     }
 
-    /// If the directory is gone, only this process can remember what it had.
+    /// If the directory is gone, `kraftlog.state` is gone too. So the durable end is kept in memory, and the
+    /// next open in this process refuses a shorter log.
     async fn check_dir(&self) -> Result<(), IoError> {
         self.disk.keep_dir(&self.shared.part_dir).await.inspect_err(|cause| {
             if is_gone(cause)

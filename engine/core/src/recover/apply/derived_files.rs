@@ -19,7 +19,8 @@ use kraftlog_io::{Disk, IoError, OpenHow};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-/// Whether the segment still grows. The log lane writes the missing entries of its index files.
+/// Whether the segment still grows. The index files of the active segment may lack their last entries,
+/// because the log lane writes these later.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum SegmentKind {
     Sealed,
@@ -91,7 +92,8 @@ impl Apply<'_> {
             let log = survey.plan.start..survey.gathered.end;
             self.report.epochs_rebuilt = match &self.found.epochs {
                 Ok(entries) if agrees(log, &survey.inspected, &derived, entries) => {
-                    // `old_signs` has cut such a file, or has removed it on a full disk.
+                    // If the file had an epoch after the end of the log, `lost_end_hints` has removed that
+                    // entry, or on a full disk the complete file. It is then written again below.
                     if !self.found.has_epoch_after(survey.gathered.end) {
                         return Ok(derived);
                     }
@@ -152,8 +154,9 @@ pub fn agrees(
     if entries == with_batches(derived) || starting_at(entries.clone(), log.start) == derived {
         return true;
     }
-    // Kafka forgets its log start at a restart, but not that it removed the epochs below it. What the file lacks
-    // then is below a snapshot.
+    // When Kafka moves its log start to a snapshot, it removes the epochs below that offset from the file.
+    // After a restart, its log starts at the first segment again. So the file may begin at the end of a
+    // snapshot.
     let Some(first) = entries.first() else { return false };
     let start = Offset(first.start_offset);
     snapshots.iter().any(|snapshot| snapshot.id.end_offset == start)

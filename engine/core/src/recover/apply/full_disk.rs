@@ -1,8 +1,9 @@
 //! A full disk: which steps of open can wait for space, and how much space the others need.
 //!
-//! The log must be readable without any free space, and cleaning must be possible, because it frees space. Derived
-//! files and the state file wait. A torn end is removed without a copy (`apply.rs`). Only a new log and a full
-//! truncation need space before there is anything to read.
+//! The log must be readable without any free space, and cleaning must be possible, because it frees space. So
+//! derived files and the state file are written later, and a torn write is removed even if its copy does not
+//! fit (`steps.rs`). Only a new log, and a log that a snapshot replaces, need space before there is anything
+//! to read.
 
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::{NoSpace, OpenReport};
@@ -24,7 +25,7 @@ impl OpenReport {
     /// Notes a file of `len` bytes that was not written because the disk is full. True if it was written.
     ///
     /// # Errors
-    /// All others. A sync that failed is never a file that can wait.
+    /// Each error except a full disk. A failed sync is always an error, even if its cause is a full disk.
     pub(crate) fn note_if_disk_is_full(
         &mut self,
         path: &Path,

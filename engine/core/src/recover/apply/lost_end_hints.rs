@@ -1,8 +1,9 @@
 //! The first change that open makes: it corrects the files that name offsets after the log that it keeps.
 //!
-//! On a voter these files are only hints, because the directory is as a certain crash leaves it (`crash_states`). The later steps of open
-//! change that state: they remove a torn write, or replace the indexes of Kafka. After a crash between those steps, a hint that is
-//! still there would count as a proof, and the next open would refuse the log.
+//! On a voter these files are only hints, because a crash explains the state of the directory
+//! (`decide/crash_states.rs`). The later steps of open change that state: they remove a torn write, or
+//! replace the indexes of Kafka. After a crash between those steps, a hint that is still there would count as
+//! a proof, and the next open would refuse the log.
 //!
 //! No step here needs free space.
 
@@ -32,7 +33,9 @@ pub(crate) async fn correct(
     cut_epochs(disk, part_dir, found, end).await
 }
 
-/// They also show that Kafka has used the directory, so one must stay until the state file is replaced. All have the same content.
+/// Renames the producer snapshots after `end` to the name for `end`. They are not removed: they show that
+/// Kafka has used the directory, so one must stay until the state file is replaced. All have the same
+/// content.
 async fn rename_producer_snapshots(
     disk: &dyn Disk,
     part_dir: &Path,
@@ -52,7 +55,8 @@ async fn rename_producer_snapshots(
     disk.sync_dir(part_dir).await
 }
 
-/// The indexes after the last segment that stays. Their own segment is missing, or is about to be removed.
+/// Removes the indexes after the last segment that stays. Their own segment is missing, or is about to be
+/// removed.
 async fn remove_later_indexes(
     disk: &dyn Disk,
     part_dir: &Path,

@@ -6,7 +6,7 @@ use crate::values::outcome::open_report::OpenReport;
 use kraftlog_io::{Disk, IoError, Rt, atomic};
 use std::path::Path;
 
-/// What the second half of recovery works with.
+/// What all steps that change the directory work with.
 pub(crate) struct Apply<'a> {
     pub(crate) disk: &'a dyn Disk,
     pub(crate) rt: &'a dyn Rt,

@@ -1,9 +1,14 @@
-//! The second half of recovery: does what the survey decided. A crash can interrupt it at any step; the next
-//! open decides again by the same rules.
+//! The changes of recovery that come before `kraftlog.state`, in their order.
 //!
-//! `old_signs` comes first. Order: remove temporary files; truncate; finish deletes and a full truncation; write again what may not be
-//! on the disk; index files, epoch checkpoint, `partition.metadata`. The caller then writes the state file,
-//! and calls [`Apply::clean_up`].
+//! `lost_end_hints` has already run. The order is:
+//!
+//! 1. Remove temporary files.
+//! 2. Truncate a torn write.
+//! 3. Finish an interrupted delete, or the replacement of the log by a snapshot.
+//! 4. Write the bytes again that may not be on the disk.
+//! 5. Write index files, `leader-epoch-checkpoint`, and `partition.metadata`.
+//!
+//! The caller then writes the state file, and calls [`Apply::clean_up`].
 //!
 //! On a full disk, `full_disk` decides which files can wait.
 
@@ -57,7 +62,8 @@ impl Apply<'_> {
         }
         self.rewrite(survey).await?;
         if let (Some(KafkaSign::PreallocatedIndex), Some(old)) = (self.found.kafka_sign, &self.found.state) {
-            // The next step removes the only sign that the state file is outdated, so this cannot wait for space.
+            // The next step replaces the preallocated index of Kafka, which is the only sign that the state
+            // file is outdated. So the state file is replaced first, and that cannot wait for space.
             let state = State { committed: old.committed, ..State::blank() };
             self.replace(STATE_FILE, state.encode().as_bytes()).await.map_err(needs_space(BLOCK_BYTES))?;
         }

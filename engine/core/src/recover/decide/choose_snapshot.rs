@@ -19,7 +19,8 @@ use crate::values::snapshot::refusal::SnapshotRefusal;
 pub struct Truncation {
     /// The state file says that the replacement of the log by this snapshot had begun.
     pub intent: Option<SnapshotId>,
-    /// Kafka has used the directory since then. It does not record that it replaces the log.
+    /// Kafka has used the directory since the state file was written. Kafka does not record that it replaces
+    /// the log.
     pub kafka_was_here: bool,
 }
 
@@ -39,9 +40,10 @@ pub struct SnapshotPlan {
 }
 
 impl SnapshotPlan {
-    /// The log had this start when it was used last. Kafka forgets it, and begins with the first segment again.
+    /// Moves the log start to `start`, which the state file has recorded. Kafka does not store the log start,
+    /// and begins with the first segment again.
     ///
-    /// The snapshots before it are stale: their removal was interrupted.
+    /// The snapshots before `start` are stale: their removal was interrupted.
     pub(crate) fn start_at(&mut self, start: Offset, inspected: &[Inspected]) {
         if start <= self.start || self.latest.is_none_or(|latest| latest.end_offset < start) {
             return;

@@ -1,7 +1,8 @@
 //! The moments at which a crash leaves files that name offsets after the end of the log. Without I/O.
 //!
-//! No acknowledged record is missing then, and the directory must open. But a log that was cut later can have the same files. So each
-//! rule here is as narrow as the files allow, and `signs` keeps what it explains as a hint.
+//! No acknowledged record is missing then, and the directory must open. But a log that has really lost its
+//! end can have the same files. So each rule here is as narrow as the files allow, and `lost_end` still
+//! reports such a file, as a hint.
 
 use crate::contents::state::LastBatch;
 use crate::recover::decide::membership::Membership;
@@ -29,8 +30,9 @@ pub(crate) struct LogEnd<'a> {
 impl LogEnd<'_> {
     /// This log shortens its segments first, and corrects the indexes and the epoch checkpoint afterwards. `kraftlog.state` says so meanwhile.
     ///
-    /// The file of an older build does not. Then each node counts that can be a follower. It can be the only voter afterwards, if the
-    /// truncation removes the record that added the second one.
+    /// The state file of an older build does not record a truncation. Then each node that can be a follower
+    /// may be in one. That includes an only voter whose vote names another leader: the truncation may have
+    /// removed the record that added the second voter.
     pub(super) fn may_be_in_own_truncation(&self) -> bool {
         let Some(state) = self.found.current_state() else { return false };
         let may_follow = || !self.membership.is_only_voter() || self.vote_as_follower().is_some();
@@ -45,8 +47,9 @@ impl LogEnd<'_> {
 
     /// Kafka shortens or replaces its segments first, and then removes producer snapshots and epochs.
     ///
-    /// A follower does so only before it has a record of its leader's epoch. It removes nothing if it has voted for this leader, and has
-    /// records of the epoch directly before: the leader has then shown that it has all these records. A leader that was stopped cleanly
+    /// A follower truncates only before it has a record of its leader's epoch. It removes nothing if it has
+    /// voted for this leader, and its last records are of the epoch directly before the leader's: to get the
+    /// vote, the leader has shown that it has all these records. A former leader that was stopped cleanly
     /// usually has such a vote.
     pub(super) fn may_be_in_truncation_of_kafka(&self) -> bool {
         let (Some(vote), Ok(epochs)) = (self.vote_as_follower(), &self.found.epochs) else { return false };
@@ -70,8 +73,9 @@ impl LogEnd<'_> {
         is_in_use && self.vote_as_follower().is_some() && !self.membership.is_only_voter()
     }
 
-    /// Kafka writes a producer snapshot at the `base` of a new segment before it syncs the segment before. A follower that votes has synced
-    /// it with the last answer.
+    /// Kafka writes a producer snapshot at the `base` of a new segment before it syncs the previous segment.
+    /// So a crash can leave a torn end there, but only on a leader or a broker. A voter that follows has
+    /// synced that segment after its last fetch.
     pub(super) fn may_be_in_roll_of_kafka(&self, base: Offset) -> bool {
         let is_new_segment = self.found.segments.last().is_some_and(|last| last.base == base);
         let may_lead = self.found.quorum.as_ref().is_some_and(|vote| {

@@ -5,7 +5,7 @@
 //! sectors in any order, a group with a sector of zeros in it. It leaves no bytes but those of the group and
 //! zeros. Anything else can be damage to acknowledged batches, and open changes nothing.
 //!
-//! `following` and `foreign_bytes` read the file; the rules are here.
+//! `read/after_bad_batch.rs` and `read/foreign_bytes.rs` read the file; the rules are here.
 
 use crate::contents::epochs::epoch_at;
 use crate::contents::state::{LastBatch, State};
@@ -36,7 +36,7 @@ pub(crate) struct Damage<'a> {
     pub(crate) later: &'a [FoundSegment],
     /// Where the bad batch begins.
     pub(crate) position: u64,
-    /// The log before it.
+    /// The log before the bad batch.
     pub(crate) gathered: &'a Gathered,
     /// The state file, unless Kafka has used the directory since it was written.
     pub(crate) state: Option<&'a State>,
@@ -54,7 +54,7 @@ impl Damage<'_> {
     /// Where the data after the fault ends, if it may be truncated.
     ///
     /// # Errors
-    /// What is damaged, if acknowledged batches may be.
+    /// Describes the damage, if it may affect acknowledged batches.
     pub(crate) async fn judge(&self) -> Result<DataEnd, OpenError> {
         let data_end = after_bad_batch::data_end(self.file, self.position, self.file_len).await?;
         if self.role == Role::Observer {
@@ -102,7 +102,8 @@ impl Damage<'_> {
         }
     }
 
-    /// A later segment proves that this one was complete when it was created.
+    /// A segment is complete when the next one is created. So a later segment can prove that the bad batch is
+    /// no torn write. `None` if none does.
     async fn look_at_later_segments(&self) -> Result<Option<Verdict>, IoError> {
         let (expected, epoch) = (self.gathered.end, self.gathered.last_epoch);
         for later in self.later {
@@ -115,7 +116,8 @@ impl Damage<'_> {
                 AfterBadBatch::Unknown => return Ok(Some(Verdict::Corrupt(None))),
             }
         }
-        // Kafka creates a segment before it has synced the one before.
+        // An empty later segment is such a proof only if this log has created it. Kafka creates a segment
+        // before it has synced the previous one.
         let is_ours = self.state.is_some();
         let lost = self.later.iter().any(|later| later.base > expected);
         Ok((is_ours && lost).then_some(Verdict::Corrupt(None)))
@@ -156,8 +158,8 @@ impl Damage<'_> {
         }
     }
 
-    /// Which of two neighbours has the wrong epoch, if the epoch checkpoint knows: the later one, or the one
-    /// before it.
+    /// The epoch goes down between two batches. Names the batch whose epoch is wrong, if
+    /// `leader-epoch-checkpoint` shows which one it is.
     fn wrong_epoch(&self, found: Epoch) -> Option<OpenError> {
         let before: LastBatch = self.gathered.last?;
         let offset = self.gathered.end;

@@ -30,7 +30,8 @@ pub(crate) struct Decision {
 
 /// The result of the last checks of an open.
 pub(crate) struct Accepted {
-    /// On a voter, this is never a proof.
+    /// A file that names an offset after the end of the log. On a voter it is only a hint, because a proof
+    /// refuses the log.
     pub(crate) lost_end: Option<LostEnd>,
     pub(crate) own_id: OwnId,
 }
@@ -116,7 +117,8 @@ impl Reading {
         self.control.last_voters().and_then(|(offset, voters)| offset.map(|_| voters))
     }
 
-    /// `internal/log_end.rs` applies the same rules for the tools.
+    /// Decides whether the log has lost its last records. `internal/log_end.rs` applies the same rules for
+    /// the tools.
     async fn judge_end(
         &self,
         disk: &dyn Disk,
@@ -137,7 +139,7 @@ impl Reading {
 
         let replacement = survey.plan.truncate_fully_to;
         let is_sound = match replacement {
-            // The survey has checked its CRCs.
+            // The survey has already checked the CRCs of this snapshot.
             Some(id) => snapshot_places::are_right(disk, part_dir, id).await?,
             None => true,
         };

@@ -1,4 +1,4 @@
-//! The pass of an open over the segments: how they continue each other, and where the log ends. Writes nothing.
+//! The scan of all segments: how they continue each other, and where the log ends. Writes nothing.
 
 use crate::recover::decide::damage::Damage;
 use crate::recover::read::found_dir::{FoundDir, FoundSegment};
@@ -26,7 +26,7 @@ pub(crate) struct TruncateAt {
 #[derive(Clone, Copy)]
 pub(super) enum ExplainedGaps {
     None,
-    /// Those that end at or before this offset, because a snapshot has their records.
+    /// The gaps that end at or before this offset, because a snapshot has their records.
     UpTo(Offset),
     /// A snapshot is replacing the log. All segments are being removed, perhaps also by a cleaning that began earlier.
     All,
@@ -42,18 +42,18 @@ impl ExplainedGaps {
     }
 }
 
-/// The pass over the segments.
+/// The state of the scan.
 pub(super) struct LogScan<'a> {
     pub(super) disk: &'a dyn Disk,
     pub(super) part_dir: &'a Path,
     pub(super) config: &'a LogConfig,
     pub(super) found: &'a FoundDir,
     pub(super) explained_gaps: ExplainedGaps,
-    /// Those that stay, read or not.
+    /// The segments that stay in the log, whether they are read or not.
     pub(super) segments: Vec<FoundSegment>,
     pub(super) deleted: Vec<FoundSegment>,
     pub(super) gathered: Gathered,
-    /// Those that were read, and those before.
+    /// The segments that were read so far, and those before the start of the scan.
     pub(super) known: Vec<KnownSegment>,
     pub(super) batches: u64,
 }
@@ -115,7 +115,7 @@ impl LogScan<'_> {
 
     fn join(&self, segment: &FoundSegment, start: Option<&SegmentStart>) -> Join {
         let end = self.gathered.end;
-        // A pass that begins with the last durable batch begins inside of its segment.
+        // A scan that begins with the last durable batch begins inside of its segment.
         if segment.base == end || start.is_some_and(|start| start.position > 0) {
             return Join::Continues;
         }

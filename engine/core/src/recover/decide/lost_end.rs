@@ -1,4 +1,5 @@
-//! What the files beside a log say about its end. Open and the judgement both use these rules.
+//! Whether the other files of a directory show that the log has lost its last records. Open and `kraftlog
+//! verify` both use these rules.
 //!
 //! A *sign* is a file that names an offset. If the log ends before that offset, the sign is a *proof* that records are lost, unless a
 //! crash can have left it there. Then it is a *hint*. `crash_states` describes these crashes.
@@ -45,10 +46,12 @@ impl Sign {
 
     /// The proof in `kraftlog.state` that a log with this end has lost records.
     ///
-    /// If Kafka has used the directory, it may have truncated batches that were not committed, so only the high watermark counts. But if the
-    /// segment was changed under the running log, the traces of Kafka may have come with an old copy.
+    /// If Kafka has used the directory, it may have truncated batches that were not committed, so only the
+    /// high watermark counts. There is one exception: another process has changed the segment while this log
+    /// was open. Kafka's files may then have come with an old copy of the directory, so the durable end still
+    /// counts.
     pub(crate) fn of_state(found: &FoundDir, end: Offset) -> Option<Sign> {
-        // The file describes the log that the snapshot of an intent replaces.
+        // While a snapshot replaces the log, the state file describes the old log.
         let state = found.state.as_ref().filter(|_| found.intent().is_none())?;
         if (!found.kafka_was_here() || state.is_segment_changed) && end < state.durable_end {
             return Some(Sign::new(Evidence::DurableEnd, state.durable_end, STATE_FILE));
@@ -75,7 +78,7 @@ pub(crate) struct Signs {
 }
 
 impl Signs {
-    /// All except the snapshots in use, whose meaning depends on how the log starts.
+    /// Collects all signs except the snapshots in use, whose meaning depends on how the log starts.
     pub(crate) async fn gather(disk: &dyn Disk, part_dir: &Path, log: LogEnd<'_>) -> Result<Signs, IoError> {
         let (found, mut signs) = (log.found, Signs::default());
         let is_truncating = log.may_be_in_truncation_of_kafka();
@@ -86,7 +89,7 @@ impl Signs {
             signs.add(sign, is_truncating || log.may_be_in_roll_of_kafka(end));
         }
 
-        // The other files describe the log that the snapshot of an intent replaces.
+        // While a snapshot replaces the log, the other files describe the old log.
         if found.intent().is_some() {
             return Ok(signs);
         }
@@ -120,7 +123,7 @@ impl Signs {
         self.proofs.push(Sign::of_snapshot(id));
     }
 
-    /// The highest offset in all of them.
+    /// The highest offset in any proof or hint.
     pub(crate) fn reached(&self) -> Option<Offset> {
         self.proofs.iter().chain(&self.hints).map(|sign| sign.reached).max()
     }
@@ -134,7 +137,9 @@ impl Signs {
     ) -> Conclusion {
         let log_end = log.extent.end;
         if log.found.intent().is_none() && !log.is_live {
-            // A damaged one cannot replace the log either. Its records are lost, and those of the log still count.
+            // A snapshot after the end of the log proves a loss if this node has written it. So does a
+            // damaged snapshot, because it cannot replace the log: its records are lost, and the log keeps
+            // its own end.
             let is_own = self.excludes_fetch(log);
             let shows_loss = |id: &mut SnapshotId| id.end_offset > log_end && (is_own || !is_sound);
             self.proofs.extend(replacement.take_if(shows_loss).map(Sign::of_snapshot));
@@ -148,7 +153,8 @@ impl Signs {
         Conclusion { replacement, end, proof: highest(self.proofs), hint: highest(self.hints) }
     }
 
-    /// True if the node has not fetched the snapshot beyond its log. So it has written the snapshot, and the log had its records.
+    /// True if the node cannot have fetched the snapshot that ends after its log. The node has then written
+    /// that snapshot itself, so the log once had its records.
     ///
     /// A node that fetches a snapshot is not appending, and an only voter fetches none.
     fn excludes_fetch(&self, log: LogEnd<'_>) -> bool {
@@ -183,7 +189,9 @@ impl Signs {
         Ok(())
     }
 
-    /// A node has a segment before it takes part in an election, and a leader appends at once.
+    /// Adds `quorum-state`, if its epoch is later than the last batch. Without any segment that is a proof,
+    /// because a node has a segment before it takes part in an election. On a leader of Kafka it is a hint,
+    /// because a leader appends at once.
     fn add_vote(&mut self, log: LogEnd<'_>) {
         let LogEnd { found, extent, .. } = log;
         let Some(vote) = found.quorum.as_ref().filter(|vote| vote.leader_epoch > extent.last_epoch.0) else {

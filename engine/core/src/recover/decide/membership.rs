@@ -24,7 +24,7 @@ impl Membership<'_> {
         self.node_id.filter(|_| !self.voters.is_empty()).map(|id| self.voters.contains_key(&id))
     }
 
-    /// True if no leader can bring records that its log lacks.
+    /// True if this node is the only voter. No other node can then send it records that its log lacks.
     pub fn is_only_voter(self) -> bool {
         self.is_voter() == Some(true) && self.voters.len() == 1
     }

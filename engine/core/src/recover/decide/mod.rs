@@ -1,3 +1,17 @@
+//! The second part of recovery: decides where the log starts and ends, or refuses it. Writes nothing.
+//!
+//! `decision` has the steps, and `survey` those that the first three rows name.
+//!
+//! | file | its question, in the order of an open |
+//! | --- | --- |
+//! | `log_scan` | Does each segment continue the one before? |
+//! | `damage` | Is a bad batch a torn write, or corruption? |
+//! | `choose_snapshot` | Which snapshot does the log start from, and does a snapshot replace the log? |
+//! | `voters`, `membership` | Who are the voters, and is this node one of them? |
+//! | `lost_end`, `crash_states` | Does another file prove that the log has lost its last records? |
+//! | `node_id` | Does the directory belong to this node? |
+//! | `outdated_vote` | Is `quorum-state` older than the log? |
+
 pub(crate) mod choose_snapshot;
 pub(crate) mod crash_states;
 pub(crate) mod damage;

@@ -1,7 +1,8 @@
 //! The id by which the log checks a leadership against `quorum-state`. As in Kafka, `meta.properties` decides. Without I/O.
 //!
-//! Otherwise a program that leads without an election could do so on the directory of a stopped voter. The real quorum would later elect a
-//! leader of the same epoch, and two voters would commit different records at one offset.
+//! Without this check, a program that leads without an election could do so on the directory of a stopped
+//! voter. The real quorum would later elect a leader of the same epoch, and two voters would commit different
+//! records at one offset.
 
 use crate::contents::vote::OwnId;
 use crate::recover::decide::membership::{Membership, voter_ids};
@@ -12,7 +13,9 @@ use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::names;
 use std::path::Path;
 
-/// The configured id, or else that of the directory, unless its node is alone. `recorded` are the voters in the log or in a snapshot.
+/// The configured node id, or else the one in `meta.properties`. Without a configured id, a node that is
+/// alone in its quorum gets none, because no other node can lead. `recorded` are the voters in the log or in
+/// a snapshot.
 pub(crate) fn own_id(
     part_dir: &Path,
     config: &LogConfig,

@@ -1,7 +1,8 @@
 //! Whether `quorum-state` is older than the log. Without I/O.
 //!
-//! Each node stores an epoch before it writes a batch or a snapshot of that epoch, so no crash leaves such a file. A copy that was made
-//! during an election does. The node has then forgotten whom it voted for, and which leaders are deposed.
+//! Each node stores an epoch before it writes a batch or a snapshot of that epoch, so no crash leaves such a
+//! file. But a copy of the directory that was made during an election can have one. The node has then
+//! forgotten whom it voted for, and which leaders are deposed.
 
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::open_report::OutdatedVote;

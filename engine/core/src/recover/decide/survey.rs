@@ -21,14 +21,14 @@ use kraftlog_io::disk::BoxFuture;
 use kraftlog_io::{Disk, IoError, OpenHow};
 use std::path::Path;
 
-/// Everything that was decided.
+/// Where the log starts and ends, and which segments and snapshots stay.
 pub(crate) struct Survey {
     /// The segments that stay, oldest first.
     pub(crate) segments: Vec<KnownSegment>,
     /// Segments below a gap that an unfinished delete left, and empty ones that a failed roll left.
     pub(crate) deleted: Vec<FoundSegment>,
     pub(crate) truncate_at: Option<TruncateAt>,
-    /// The segments after that place.
+    /// The segments after `truncate_at`, which are removed.
     pub(crate) after_truncation: Vec<FoundSegment>,
     pub(crate) gathered: Gathered,
     pub(crate) plan: SnapshotPlan,
@@ -111,7 +111,7 @@ pub(crate) fn survey<'a>(
     })
 }
 
-/// A scan that begins with the last durable batch, if the state file allows that.
+/// The start of a scan at the last durable batch, if the state file allows that.
 async fn resume_if_possible(
     disk: &dyn Disk,
     part_dir: &Path,
@@ -180,7 +180,7 @@ async fn check_replacement(scan: &LogScan<'_>, id: SnapshotId, log: LogExtent) -
         return Err(OpenError::LostRecords { evidence, offset, end: id.end_offset, path, position: 0 });
     }
 
-    // All of it is read, because its content is nowhere else afterwards.
+    // The CRCs of the complete snapshot are checked, because afterwards it is the only copy of its records.
     let file = scan.disk.open(&path, OpenHow::Read).await?;
     match verify(&*file, scan.found.catalog.len_of(id).unwrap_or(0)).await? {
         Ok(_) => Ok(()),

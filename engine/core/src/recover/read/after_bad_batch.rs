@@ -11,21 +11,23 @@ use kraftlog_codecs::crc::crc32c;
 use kraftlog_io::{File, IoError};
 use std::ops::Range;
 
-/// Bytes searched in one piece. Batches of up to half of it are found at any position.
+/// Bytes that are searched at once. Two windows overlap by half, so a batch of up to half this size is found
+/// at any position.
 const WINDOW_BYTES: u64 = 64 << 20;
 /// A segment has at most 2^31 bytes, so more windows than this are needed only for a file that is no segment.
 const WINDOWS_MAX: u32 = 80;
-/// A batch begins with zeros: its base offset, and the first bytes of its length.
+/// A batch can begin with this many zeros: its base offset, and the first bytes of its length. They may lie
+/// in a hole of the file.
 const ZEROS_OF_HEADER_MAX: u64 = 11;
 const CHUNK_BYTES: u64 = 1 << 20;
 const _: () = assert!(CHUNK_BYTES.is_multiple_of(SECTOR_BYTES));
 
-/// The first valid batch after a bad one.
+/// The first valid batch after a bad one, and the valid batches that directly follow it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ValidBatches {
     pub(crate) position: u64,
     pub(crate) base: Offset,
-    /// Last offset of the batches that follow each other from there.
+    /// The last offset of the last of these batches.
     pub(crate) last: Offset,
     pub(crate) batches: u64,
 }
@@ -35,7 +37,7 @@ pub(crate) struct ValidBatches {
 pub(crate) enum AfterBadBatch {
     Nothing,
     Valid(ValidBatches),
-    /// There was too much to examine.
+    /// The search reached its limit, so there may be a valid batch.
     Unknown,
 }
 
@@ -75,8 +77,9 @@ pub(crate) async fn find_valid_batches(
     Ok(AfterBadBatch::Unknown)
 }
 
-/// The next part of the file that was written. What is shorter than a window is read without asking the file
-/// system, which has been wrong about holes before (OpenZFS 2.2.0).
+/// The next part of the file that is not a hole. If the rest of the file fits into one window, all of it
+/// counts as written. The file system is not asked then, because it has been wrong about holes before
+/// (OpenZFS 2.2.0).
 async fn next_written(file: &dyn File, file_len: u64, at: u64) -> Result<Option<Range<u64>>, IoError> {
     if at >= file_len {
         return Ok(None);
@@ -109,8 +112,8 @@ fn count_batches(bytes: &[u8], position: u64) -> ValidBatches {
 
 /// True if a sector between the bad batch at `position` and the batch at `next_valid` was never written.
 ///
-/// Zeros that a complete batch has, too, prove nothing: those with which the base offset `expected` begins, and those in
-/// records that have the right CRC.
+/// A lost sector reads as zeros. But a complete batch has zeros too, so two cases prove nothing: the leading
+/// zeros of the base offset `expected`, and zeros in records that have the right CRC.
 pub(crate) async fn has_lost_sector(
     file: &dyn File,
     position: u64,
@@ -137,7 +140,8 @@ pub(crate) async fn has_lost_sector(
     Ok(false)
 }
 
-/// True if these bytes are a batch in which only a field before the CRC can be wrong.
+/// True if these bytes have the CRC that their header names. Only a field before the CRC, such as the length,
+/// can be wrong then.
 async fn has_right_crc(file: &dyn File, range: Range<u64>) -> Result<bool, IoError> {
     let len = to_usize(range.end - range.start);
     if !(HEADER_BYTES..=BATCH_BYTES_MAX).contains(&len) {
@@ -170,10 +174,12 @@ pub async fn data_len(file: &dyn File, bytes: Range<u64>) -> Result<u64, IoError
 
 /// Where the data ends that begins at `from`.
 ///
-/// A valid batch can end with zeros too, so the last sector is the one that counts for what may be removed
-/// without a copy. Reserved space ends at the end of a sector. A file that has only zeros after `from` and
-/// ends elsewhere ends with the beginning of a torn batch, because every batch begins with zeros, and these
-/// zeros count as data.
+/// A batch can end with zeros. So open copies the bytes up to the end of the last sector with data, and
+/// removes only the rest without a copy.
+///
+/// Preallocated space ends at the end of a sector. If a file has only zeros after `from` and ends inside of a
+/// sector, these zeros count as data. They are the first bytes of a torn batch, because every batch begins
+/// with zeros.
 pub(crate) async fn data_end(file: &dyn File, from: u64, file_len: u64) -> Result<DataEnd, IoError> {
     let mut written = Vec::new();
     let mut at = from;

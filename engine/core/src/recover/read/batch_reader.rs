@@ -35,7 +35,7 @@ pub struct BatchReader {
 }
 
 impl BatchReader {
-    /// Begins at `position` and reads `chunk_bytes` at once, or a larger batch.
+    /// Begins at `position`. Each read takes `chunk_bytes`, or one complete batch if that is larger.
     pub fn new(file_len: u64, position: u64, chunk_bytes: u64) -> BatchReader {
         BatchReader { file_len, position, chunk_bytes, buf: BytesMut::new(), bad_crcs: None }
     }

@@ -1,7 +1,8 @@
 //! Whether an interrupted write can have left the bytes of a bad batch.
 //!
-//! A log writes only over zeros and at the end of a file. So a write that did not end leaves each byte as it should be, or zero: it
-//! never sets a bit that the batch does not have. Other bytes were written later, perhaps over acknowledged batches.
+//! A log writes only over zeros and at the end of a file. So an interrupted write leaves each byte as it
+//! should be, or zero: it never sets a bit that the batch does not have. Bytes with such a bit are *foreign*.
+//! Something else has written them, perhaps over acknowledged batches.
 //!
 //! Only headers are examined, because records can have any bytes.
 
@@ -42,7 +43,8 @@ pub(crate) async fn are_at(
     Ok(next.is_some_and(|next| (&next[..]).get_u64() > expected + OFFSETS_MAX || has_foreign_bit(&next)))
 }
 
-/// `None` if less data is left than a header has. It cannot hide a batch, whatever it is.
+/// `None` if less data is left than a header has. So few bytes cannot be the remains of an acknowledged
+/// batch.
 async fn header_at(file: &dyn File, position: u64, end: DataEnd) -> Result<Option<BytesMut>, IoError> {
     if end.last_byte.saturating_sub(position) < HEADER_BYTES as u64 {
         return Ok(None);

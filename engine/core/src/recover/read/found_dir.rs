@@ -65,13 +65,14 @@ pub(crate) struct FoundDir {
     pub(crate) epochs: Result<Vec<EpochEntry>, EpochsError>,
     pub(crate) epochs_exist: bool,
     pub(crate) partition_metadata_exists: bool,
-    /// Kafka's producer state. Open removes these files, so a new one says that Kafka has used the directory. A link that cannot
-    /// be followed is among them.
+    /// The files with Kafka's producer state, including links that cannot be followed. This log removes such
+    /// files, so each one shows that Kafka has used the directory since then.
     pub(crate) producer_snapshots: Vec<String>,
     pub(crate) kafka_sign: Option<KafkaSign>,
     /// Index files, sorted. Their segment may be missing.
     pub(crate) indexes: Vec<(Offset, String)>,
-    /// The base offsets of the offset indexes with the length that a running Kafka gives them. No segment has that many entries.
+    /// The base offsets of the offset indexes that have the length to which a running Kafka preallocates
+    /// them. No segment has enough entries to fill such a file.
     pub(crate) preallocated_indexes: Vec<Offset>,
     /// Temporary files, and files marked as deleted. Open removes them.
     pub(crate) temporary: Vec<String>,
@@ -114,7 +115,8 @@ impl FoundDir {
         self.state.as_ref().filter(|_| !self.kafka_was_here())
     }
 
-    /// The snapshot that was replacing the log. Without its file, the replacement has not removed anything.
+    /// The snapshot that was replacing the log when the node stopped, as `kraftlog.state` records it. `None`
+    /// also if the file of that snapshot is missing: the replacement has not removed anything then.
     pub(crate) fn intent(&self) -> Option<SnapshotId> {
         self.state.as_ref()?.intent.filter(|id| self.catalog.len_of(*id).is_some())
     }
@@ -159,14 +161,15 @@ pub(crate) async fn look_at(
     }
 
     let node_id = match read_node_id(disk, &disk::parent(part_dir)).await {
-        // A program that names its node need not be able to read that file.
+        // If the configuration has the node id, the log can be opened without reading `meta.properties`.
         Err(error) if config.node_id.is_some() && !error.is_shortage() => OwnId::Damaged,
         read => read?,
     };
     Ok(FoundDir { node_id, ..found })
 }
 
-/// As [`look_at`], but continues after a small file that cannot be used.
+/// As [`look_at`], but continues after a small file that cannot be used, and returns the errors of such
+/// files.
 pub(crate) async fn look_at_all(
     disk: &dyn Disk,
     part_dir: &Path,
@@ -227,7 +230,8 @@ pub(crate) async fn look_at_all(
     Ok((FoundDir { entries, ..found }, results.into_iter().filter_map(Result::err).collect()))
 }
 
-/// The start of a node checks this file. A log can be opened without it.
+/// The node id in `meta.properties`. A missing or damaged file is no error here: the start of a node checks
+/// it, and a bare log needs none.
 async fn read_node_id(disk: &dyn Disk, log_dir: &Path) -> Result<OwnId, IoError> {
     let bytes = small_file(disk, &log_dir.join(names::META_PROPERTIES), SMALL_BYTES_MAX).await?;
     let Some(bytes) = bytes else { return Ok(OwnId::None) };

@@ -50,8 +50,12 @@ impl IndexFiles {
         self.offset_bytes.unwrap_or(0) == 0 && self.time_bytes.unwrap_or(0) == 0
     }
 
-    /// The offset after the last one that the files name beyond the batches of their segment, which end at `bytes` with the time
-    /// `newest_ms`. An entry counts only if both of its fields are beyond: one wrong field is damage of the index.
+    /// The log end offset that the indexes name, if they have entries after the valid batches of their
+    /// segment. Otherwise `base`.
+    ///
+    /// The valid batches end at the position `bytes`, and their newest timestamp is `newest_ms`. Only an
+    /// entry with a position from `bytes` on, or with a later timestamp, counts. If only the offset of an
+    /// entry is too high, the index is damaged, and that says nothing about the log.
     pub(crate) fn end_beyond(&self, base: Offset, bytes: u64, newest_ms: i64) -> Offset {
         let offsets = self
             .offsets

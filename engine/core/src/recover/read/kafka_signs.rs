@@ -1,7 +1,9 @@
 //! How open knows that Kafka has used the directory since `kraftlog.state` was written. Without I/O.
 //!
-//! Each sign is something that this log does not leave. A sign must last until the state file is replaced, and must be gone
-//! before the next append, because only the state file tells a torn group from corruption.
+//! A sign is a file, or a state of the files, that only Kafka leaves. Open must keep the sign until it has
+//! replaced `kraftlog.state`, or the next open would trust the outdated file. The sign must be gone before
+//! the next append. Otherwise the next open would ignore the new state file, which it needs to tell a torn
+//! write from corruption.
 
 use crate::contents::catalog::Catalog;
 use crate::contents::state::{STATE_FILE, State};
@@ -14,7 +16,8 @@ use kraftlog_io::{Entry, EntryKind};
 pub(crate) enum KafkaSign {
     /// Kafka writes one when it opens, rolls, or closes a log with records. It removes all when a snapshot replaces the log.
     ProducerSnapshot,
-    /// A snapshot has replaced all recorded segments, and the state file has no such intent.
+    /// A snapshot has replaced all segments that the state file lists, and the state file does not say that
+    /// this log began the replacement.
     ReplacedLog,
     /// The log has no state file, and no record since its start. So a snapshot beyond it was fetched by Kafka.
     NewLog,
@@ -48,7 +51,8 @@ pub(super) fn find(
     (!preallocated_indexes.is_empty()).then_some(KafkaSign::PreallocatedIndex)
 }
 
-/// An empty segment at the end of the newest snapshot is no sign: a restore leaves that, too.
+/// True if the only segment is empty, and begins at offset 0 or before the end of a snapshot. An empty
+/// segment that begins at the end of the newest snapshot is no sign, because a restore leaves that too.
 fn is_new(segments: &[(i64, u64)], catalog: &Catalog) -> bool {
     let &[(base, 0)] = segments else { return false };
     base == 0 || catalog.known().any(|(id, _)| id.end_offset.0 > base)

@@ -21,8 +21,8 @@ pub(crate) struct KnownSegment {
     /// Why the offset index file is replaced, if the report must say so.
     pub(crate) index_fault: Option<String>,
     pub(crate) time_fault: Option<String>,
-    /// How many entries the index files have, if they are the first of those in memory. Other files must be
-    /// replaced.
+    /// How many entries each index file has, if they equal the first entries in memory. `None` for a file
+    /// that must be replaced.
     pub(crate) index_written: Option<usize>,
     pub(crate) time_written: Option<usize>,
     /// See [`IndexFiles::end_beyond`].
@@ -95,7 +95,8 @@ impl KnownSegment {
     }
 }
 
-/// The number of entries of an index file, if it has no others than the first of `known`.
+/// The number of entries in an index file, if they equal the first entries of `known` and the file has no
+/// other bytes.
 fn written<T: PartialEq>(
     file: Option<&[T]>,
     file_bytes: Option<usize>,

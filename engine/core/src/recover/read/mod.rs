@@ -1,3 +1,13 @@
+//! The first part of recovery: reads the files, and writes nothing. `decide` says what the results mean.
+//!
+//! | file | what it reads, in the order of an open |
+//! | --- | --- |
+//! | `found_dir`, `kafka_signs` | the listing and the small files; whether Kafka has used the directory |
+//! | `scan_start` | the batch at which the scan can begin, by `kraftlog.state` |
+//! | `scan`, `batch_reader`, `index_files` | the batches and indexes of one segment. The results are in `known_segment` and `log_extent` |
+//! | `after_bad_batch`, `foreign_bytes` | the rest of a segment, if it has a bad batch |
+//! | `snapshot_places` | the batch headers of a snapshot that is to replace the log |
+
 pub(crate) mod after_bad_batch;
 pub(crate) mod batch_reader;
 pub(crate) mod foreign_bytes;

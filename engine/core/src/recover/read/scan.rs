@@ -1,4 +1,4 @@
-//! One pass over a segment: which batches it contains, and where the first bad one is.
+//! The scan of one segment: which batches it contains, and where the first bad one is.
 //!
 //! Work is linear in the bytes of the file. Memory is bounded by the largest batch in it. Nothing is written.
 
@@ -42,7 +42,7 @@ pub(crate) enum NewerRecord {
     Type { offset: Offset, api_key: i16, version: i16 },
 }
 
-/// What the passes over all segments found.
+/// What the scans of all segments have found so far.
 #[derive(Debug)]
 pub(crate) struct Gathered {
     /// Where the next batch must begin.
@@ -61,7 +61,7 @@ pub(crate) struct Gathered {
 }
 
 impl Gathered {
-    /// Nothing yet, for a pass that begins at `end`.
+    /// The state before the first batch, for a scan that begins at the offset `end`.
     pub(crate) fn new(end: Offset) -> Gathered {
         Gathered {
             end,
@@ -109,7 +109,7 @@ pub(crate) struct Scanned {
     pub(crate) index_differs: bool,
 }
 
-/// Where a pass over one segment begins, and what is known of the batches before.
+/// Where the scan of one segment begins, and what is known of the batches before that position.
 pub(crate) struct SegmentStart {
     pub(crate) position: u64,
     pub(crate) index: Vec<OffsetEntry>,
@@ -196,15 +196,16 @@ pub(crate) async fn scan(
 
 /// Compares the entries of an index file with the batches.
 struct IndexCheck<'a> {
-    /// Those that are left.
+    /// The entries that have not been compared yet.
     entries: &'a [OffsetEntry],
-    /// Entries below were compared with batches by an earlier open.
+    /// An earlier open has compared the entries before this position.
     checked_from: u64,
     differs: bool,
 }
 
 impl IndexCheck<'_> {
-    /// A batch begins at `position` and ends with this offset, relative to the base offset of the segment.
+    /// Compares the entries up to `position` with the batch that begins there. `last_relative` is the last
+    /// offset of that batch, relative to the base offset of the segment.
     fn compare(&mut self, position: u64, last_relative: i64) {
         while let Some((entry, rest)) = self.entries.split_first() {
             let entry_position = i64::from(entry.position);
@@ -265,7 +266,8 @@ fn take<'b>(
     Ok(batch)
 }
 
-/// Notes marks, records that only a newer build understands, and the state of a migration from ZooKeeper.
+/// Notes the records that `contents/marks.rs` tracks, such as the begin and end of a transaction. Also notes
+/// records that only a newer build understands, and the state of a migration from ZooKeeper.
 ///
 /// Records that cannot be decoded are left to the reader of the log.
 fn check_records(batch: &Batch<'_>, gathered: &mut Gathered) {

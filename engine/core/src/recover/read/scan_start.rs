@@ -1,8 +1,8 @@
 //! Where recovery begins to read: at the start of the log, or at the last batch that the state file calls
 //! durable.
 //!
-//! The hints in the state file only save work. If anything in the directory disagrees with them, the complete
-//! log is read.
+//! The state file lists the segments, the epochs, and the offsets of the control records. These entries only
+//! save work. If anything in the directory disagrees with them, the complete log is read.
 
 use crate::contents::control::changes_quorum;
 use crate::contents::marks::{Mark, Marks};
@@ -27,7 +27,7 @@ use std::path::Path;
 /// Bytes read at once to find a single batch.
 const CHUNK_BYTES: u64 = 64 << 10;
 
-/// Where the pass begins, and what is known of the log before.
+/// Where the scan of the log begins, and what is known of the log before that place.
 pub(crate) struct ScanStart {
     /// Number of the first segment that is read.
     pub(crate) segment: usize,
@@ -37,7 +37,7 @@ pub(crate) struct ScanStart {
     pub(crate) before: Vec<KnownSegment>,
 }
 
-/// A pass over the complete log.
+/// The start of a scan of the complete log.
 pub(crate) fn from_scratch(segments: &[FoundSegment]) -> ScanStart {
     let base = segments.first().map_or(Offset::ZERO, |segment| segment.base);
     ScanStart {
@@ -48,8 +48,8 @@ pub(crate) fn from_scratch(segments: &[FoundSegment]) -> ScanStart {
     }
 }
 
-/// A pass that begins with the last durable batch; `None` if anything disagrees with the hints. Voters and
-/// kraft.version below `snapshot_end` come from a snapshot.
+/// The start of a scan that begins with the last durable batch. `None` if anything disagrees with the state
+/// file. Voters and kraft.version below `snapshot_end` come from a snapshot.
 pub(crate) async fn resume(
     disk: &dyn Disk,
     part_dir: &Path,
@@ -63,7 +63,8 @@ pub(crate) async fn resume(
     if !was_checked || state.intent.is_some() || state.is_segment_changed || !lengths_agree(state, segments) {
         return Ok(None);
     }
-    // A voter must not truncate the damage, and may be able to run with it.
+    // A read has found a damaged batch. An observer scans the complete log, truncates it there, and fetches
+    // the rest again. A voter must not truncate its log, and may never need that batch.
     if state.damaged.is_some() && config.role == Role::Observer {
         return Ok(None);
     }
@@ -87,7 +88,8 @@ pub(crate) async fn resume(
         gathered.marks.truncate_to(last.base);
         control_batches(disk, part_dir, segments, &state.control, last.base).await?
     } else {
-        // The hints are missing, or leave out records that a snapshot contained, and that snapshot may be lost.
+        // The state file lacks these entries, or it lists only the control records after a snapshot that may
+        // be lost.
         search_control_batches(disk, part_dir, segments, needed_from..last.base, &mut gathered.marks).await?
     };
     let Some(control) = control else { return Ok(None) };
@@ -110,7 +112,8 @@ fn lengths_agree(state: &State, segments: &[FoundSegment]) -> bool {
     })
 }
 
-/// All but the last of these segments, with their index files; `None` if one of these files is not usable.
+/// Describes all but the last of these segments by their index files, without a scan. `None` if one of these
+/// files is not usable.
 async fn unread(
     disk: &dyn Disk,
     part_dir: &Path,
@@ -131,7 +134,7 @@ async fn unread_one(
     if !index_fits(&index, segment.len, end.0 - segment.base.0 - 1) {
         return Ok(None);
     }
-    // A truncation can make it the active segment again.
+    // A truncation can make this segment the active one again, and a roll then needs its age.
     let first_timestamp = first_timestamp(disk, segment).await?;
     Ok(Some(KnownSegment::unread(segment, index, &times, first_timestamp)))
 }

@@ -1,5 +1,5 @@
-//! The base offsets and epochs of the batches in a snapshot. No CRC covers them, and only they show that a complete batch is missing, or
-//! that the file was renamed.
+//! Checks the base offsets and epochs of the batches in a snapshot. No CRC covers these fields. Only they
+//! show that a complete batch is missing, or that the file was renamed.
 
 use crate::contents::catalog::checkpoint_path;
 use crate::values::ids::SnapshotId;
@@ -13,7 +13,7 @@ pub fn is_in_place(header: &BatchHeader, id: SnapshotId, next: i64) -> bool {
     (header.base_offset, header.leader_epoch) == (next, id.epoch.0)
 }
 
-/// Reads the header of each batch.
+/// True if each batch of the snapshot has the expected base offset and epoch. Reads only the headers.
 pub(crate) async fn are_right(disk: &dyn Disk, part_dir: &Path, id: SnapshotId) -> Result<bool, IoError> {
     let file = disk.open(&checkpoint_path(part_dir, id), OpenHow::Read).await?;
     let len = file.len().await?;
