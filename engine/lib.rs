@@ -1,8 +1,11 @@
 //! A log and snapshot storage engine for KRaft nodes, in the files of Apache Kafka 4.x.
 //!
-//! **To write a node, begin with [`Member`](quorum::Member).** The front page of
-//! [`kraftlog-core`](kraftlog_core) has a first program. This crate is that engine with the tools for
-//! operators.
+//! **To write a node, begin with [`Member`].** It starts from a [`NodeConfig`]. While it leads, its
+//! [`Leadership`] appends records, and a [`Commit`] tells when they are committed. For a consensus of your
+//! own, [`bare_log`] has the log alone, with its results and errors.
+//!
+//! The front page of [`kraftlog-core`](kraftlog_core) has a first program. This crate is that engine with the
+//! tools for operators.
 //!
 //! # Programs to run and copy
 //!
@@ -31,23 +34,29 @@
 
 #[doc(inline)]
 pub use kraftlog_core::{
-    bootstrap, control, format, inspect, loader, node, prelude, quorum, scram, settings, snapshot,
+    bare_log, bootstrap, control, format, inspect, loader, node, prelude, quorum, scram, settings, snapshot,
 };
 
 #[doc(inline)]
 pub use kraftlog_core::{
-    AppendError, Appended, CleaningFailure, CloseError, CloseReport, DeleteError, DirError, Election,
-    Endpoint, Ends, EngineError, Epoch, EpochEnd, EpochError, ErrorKind, Evidence, Fenced, FetchAnswer,
-    FetchError, FetchOutcome, Fetched, FollowerAppend, Isolation, LatencyHistogram, LeadError, Leader,
-    LeaderChangeError, LogConfig, LogConfigError, LostEnd, MetadataDir, MetadataLog, Metrics, NoSpace,
-    NodeId, Offset, OpenError, OpenReport, OutdatedVote, Permit, Preallocation, QuorumStateFile,
-    QuorumWriteError, ReadError, Replay, ReplayBatch, ReplayConflict, ReplayError, Replayed, ReplicaKey,
-    RetentionHold, Role, Scanned, SnapshotId, StateFault, Ticket, TornTail, TruncateError, ValidAfter,
-    Validity, VoteOutcome, Voter, VoterSet, WaitError, Watch,
+    Commit, Election, Endpoint, Ends, EngineError, Epoch, ErrorKind, LatencyHistogram, Leadership, LogConfig,
+    Member, Metrics, NodeConfig, NodeId, Offset, OpenReport, Preallocation, ReplicaKey, SnapshotId, Voter,
+    VoterSet,
+};
+
+// These paths are as stable as the others. They are hidden only to keep the lists of this page short.
+#[doc(hidden)]
+pub use kraftlog_core::bare_log::{
+    AppendError, Appended, CleaningFailure, CloseError, CloseReport, DeleteError, DirError, EpochEnd,
+    EpochError, Evidence, Fenced, FetchAnswer, FetchError, FetchOutcome, Fetched, FollowerAppend, Isolation,
+    LeadError, Leader, LeaderChangeError, LogConfigError, LostEnd, MetadataDir, MetadataLog, NoSpace,
+    OpenError, OutdatedVote, Permit, QuorumStateFile, QuorumWriteError, ReadError, Replay, ReplayBatch,
+    ReplayConflict, ReplayError, Replayed, RetentionHold, Role, Scanned, StateFault, Ticket, TornTail,
+    TruncateError, ValidAfter, Validity, VoteOutcome, WaitError, Watch,
 };
 
 #[allow(deprecated, reason = "for programs of earlier releases")]
-#[doc(inline)]
+#[doc(hidden)]
 pub use kraftlog_core::{Cut, FlushError, HighWatermarkError, ValidBehind};
 
 #[doc(no_inline)]

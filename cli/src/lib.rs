@@ -4,7 +4,7 @@
 //!
 //! | crate | begin with |
 //! | --- | --- |
-//! | `kraftlog` | `node::Node` and `MetadataLog` to run a node; `offline::Directory` to read a directory |
+//! | `kraftlog` | `Member` to run a node; `offline::Directory` to read a directory |
 //! | `kraftlog-backup` | `Store` to write backups; `Reader` to read them |
 //! | `kraftlog-replica` | `Observer` to follow a running cluster |
 //!

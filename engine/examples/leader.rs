@@ -2,13 +2,14 @@
 //!
 //! This node is the only controller of a new cluster. Apache Kafka starts on the directory that it leaves.
 
+use kraftlog::bare_log::Replayed;
 use kraftlog::bootstrap::ReplayedState;
 use kraftlog::codecs::metadata::{MetadataRecord, TopicRecord};
 use kraftlog::codecs::properties::Properties;
 use kraftlog::codecs::uuid::Uuid;
 use kraftlog::format::{FormatRequest, QuorumArgument, format_blocking};
-use kraftlog::node::{Node, NodeConfig};
-use kraftlog::{Epoch, NodeId, Replayed};
+use kraftlog::node::Node;
+use kraftlog::{Epoch, NodeConfig, NodeId};
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     // The argument can be the server.properties of node 1, with empty directories.

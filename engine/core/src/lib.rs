@@ -1,5 +1,8 @@
 //! The engine of kraftlog: identity, log, snapshots, and vote of a KRaft node, in the files of Apache Kafka 4.x.
 //!
+//! **To write a node, begin with [`Member`].** It starts from a [`NodeConfig`]. While it leads, its
+//! [`Leadership`] appends records, and a [`Commit`] tells when they are committed.
+//!
 //! This is the crate `kraftlog` without the tools for operators, so it builds faster. Both have the same paths and the same types. All
 //! examples use the name `kraftlog`, so give that name to this crate:
 //!
@@ -45,15 +48,19 @@
 //!
 //! | name | use |
 //! | --- | --- |
-//! | [`NodeConfig`](node::NodeConfig) | The settings of a node, also from its `server.properties`. |
-//! | [`FormatRequest`](format::FormatRequest) | Describes the format of a new node. |
 //! | [`Member`] | A started node, in any role. It keeps the rules of safety for you. |
+//! | [`quorum`] | The messages between members, and subscriptions to the committed records. |
+//! | [`NodeConfig`] | The settings of a node, also from its `server.properties`. |
+//! | [`FormatRequest`](format::FormatRequest) | Describes the format of a new node. |
 //! | [`Loader`] | Keeps the state of the cluster current, and writes snapshots. |
 //! | [`ErrorKind`] | Says what a caller can do about an error. |
-//! | [`MetadataLog`] | The log below a member, with the guide for a consensus of your own. |
+//! | [`bare_log`] | [`MetadataLog`], the log below a member, with its results and errors. It is for a consensus of your own. |
 //!
-#![cfg_attr(feature = "loader", doc = "[`Member`]: quorum::Member\n[`Loader`]: loader::Loader")]
-#![cfg_attr(not(feature = "loader"), doc = "[`Member`]: #features\n[`Loader`]: #features")]
+#![cfg_attr(feature = "loader", doc = "[`Loader`]: loader::Loader")]
+#![cfg_attr(
+    not(feature = "loader"),
+    doc = "[`Member`]: #features\n[`Leadership`]: #features\n[`Commit`]: #features\n[`quorum`]: #features\n[`Loader`]: #features"
+)]
 //!
 //! # Threads and runtimes
 //!
@@ -66,13 +73,16 @@
 //!
 //! # Features
 //!
-//! - `loader` (default): the modules `image`, the state of a cluster; `loader`, which keeps it current and writes snapshots; `quorum`; and `prelude`.
-//! - `uring` (default): the io_uring back end, on Linux with glibc. See [`io::BackendChoice`] for how one is chosen.
+//! - `loader` (default): `Member` and the rest of the module `quorum`. Also the modules `image`, the state of
+//!   a cluster; `loader`, which keeps it current and writes snapshots; and `prelude`.
+//! - `uring` (default): the io_uring back end, on Linux with glibc. See [`io::BackendChoice`] for how one is
+//!   chosen.
 //! - `sim`: the simulated machine, for tests.
 //! - `metrics`: gives the [`Metrics`] of a log to the recorder of the `metrics` crate.
 //! - `serde`: `Serialize` and `Deserialize` for the messages of `quorum`.
 #![forbid(unsafe_code)]
 
+pub mod bare_log;
 pub mod bootstrap;
 mod contents;
 pub mod control;
@@ -109,49 +119,39 @@ mod values;
 // The alias of a type or a function is at its re-export. The search of rustdoc misses it in a private module.
 
 pub use contents::log::Ends;
-pub use contents::observed::Watch;
-#[allow(deprecated, reason = "for programs of earlier releases")]
-pub use deprecated::{Cut, FlushError, HighWatermarkError, ValidBehind};
 pub use error::EngineError;
-pub use files::dir::{DirError, MetadataDir};
-pub use log::append::Permit;
-pub use log::append_as_follower::FollowerAppend;
-pub use log::fetch::{FetchAnswer, FetchError, FetchOutcome};
-#[doc(alias("WAL", "write-ahead log", "journal"))]
-pub use log::handle::MetadataLog;
-pub use log::replay::{Replay, ReplayBatch, ReplayError, Replayed};
-#[doc(alias("completion handle"))]
-pub use log::ticket::Ticket;
-pub use log::vote::QuorumStateFile;
 pub use metrics::{Metrics, latency::LatencyHistogram};
+pub use node::NodeConfig;
+#[cfg(feature = "loader")]
+pub use quorum::{Commit, Leadership, Member};
+pub use values::config::LogConfig;
 #[doc(alias("fallocate"))]
 pub use values::config::Preallocation;
-pub use values::config::{LogConfig, LogConfigError, Role};
-pub use values::conflict::ReplayConflict;
 #[doc(alias("hard state"))]
 pub use values::election::Election;
 pub use values::election::ReplicaKey;
 pub use values::error::ErrorKind;
-#[doc(alias("poisoned", "fail-stop"))]
-pub use values::error::Fenced;
-pub use values::hold::RetentionHold;
 #[doc(alias("term"))]
 pub use values::ids::Epoch;
 #[doc(alias("checkpoint"))]
 pub use values::ids::SnapshotId;
-pub use values::ids::{Endpoint, Leader, NodeId, Offset, Voter, VoterSet};
-pub use values::outcome::append::{AppendError, Appended};
-pub use values::outcome::close::{CloseError, CloseReport, WaitError};
-pub use values::outcome::delete::{CleaningFailure, DeleteError};
-pub use values::outcome::epoch::{EpochError, LeadError, LeaderChangeError};
-pub use values::outcome::open_error::{Evidence, OpenError, ValidAfter};
+pub use values::ids::{Endpoint, NodeId, Offset, Voter, VoterSet};
 #[doc(alias("crash recovery"))]
 pub use values::outcome::open_report::OpenReport;
-pub use values::outcome::open_report::{LostEnd, NoSpace, OutdatedVote, Scanned, StateFault, TornTail};
-pub use values::outcome::read::{Fetched, Isolation, ReadError};
-pub use values::outcome::truncate::TruncateError;
-pub use values::outcome::vote::{QuorumWriteError, VoteOutcome};
-pub use values::position::{EpochEnd, Validity};
+
+// These paths are as stable as the others. They are hidden only to keep the lists of the front page short.
+#[doc(hidden)]
+pub use bare_log::{
+    AppendError, Appended, CleaningFailure, CloseError, CloseReport, DeleteError, DirError, EpochEnd,
+    EpochError, Evidence, Fenced, FetchAnswer, FetchError, FetchOutcome, Fetched, FollowerAppend, Isolation,
+    LeadError, Leader, LeaderChangeError, LogConfigError, LostEnd, MetadataDir, MetadataLog, NoSpace,
+    OpenError, OutdatedVote, Permit, QuorumStateFile, QuorumWriteError, ReadError, Replay, ReplayBatch,
+    ReplayConflict, ReplayError, Replayed, RetentionHold, Role, Scanned, StateFault, Ticket, TornTail,
+    TruncateError, ValidAfter, Validity, VoteOutcome, WaitError, Watch,
+};
+#[allow(deprecated, reason = "for programs of earlier releases")]
+#[doc(hidden)]
+pub use deprecated::{Cut, FlushError, HighWatermarkError, ValidBehind};
 
 /// The crate of [`Bytes`], and of the buffers of [`io::File`].
 pub use bytes;

@@ -49,6 +49,7 @@ const LAYERS: [(&str, &[&str]); 9] = [
             "inspect",
             "lane",
             "log",
+            "bare_log",
             "snapshot",
             "control",
             "scram",
@@ -134,6 +135,27 @@ fn each_layer_imports_only_from_those_below_it() {
         }
     }
     assert!(upwards.is_empty(), "{upwards:#?}");
+}
+
+#[test]
+fn each_part_of_recovery_imports_only_from_those_before_it() {
+    let parts = ["read", "decide", "apply", "run"];
+    let part = |module: &Module| match &module[..] {
+        [folder, name, ..] if folder == "recover" => {
+            let place = parts.iter().position(|part| part == name);
+            Some(place.unwrap_or_else(|| panic!("move recover/{name} into one of {parts:?}")))
+        }
+        _ => None,
+    };
+
+    let mut seen = BTreeSet::new();
+    for (from, imported) in imports("engine/core") {
+        let Some(own) = part(&from) else { continue };
+        let later = imported.iter().find(|to| part(to).is_some_and(|other| other > own));
+        assert_eq!(later, None, "{from:?}");
+        seen.insert(own);
+    }
+    assert_eq!(seen.len(), parts.len());
 }
 
 /// What two tools need goes below both.

@@ -20,8 +20,8 @@ use std::sync::Arc;
 ///
 /// ```
 /// # extern crate kraftlog_core as kraftlog;
+/// use kraftlog::bare_log::{MetadataLog, Replayed};
 /// use kraftlog::bootstrap::ReplayedState;
-/// use kraftlog::{MetadataLog, Replayed};
 ///
 /// fn replay(log: &MetadataLog) -> Result<ReplayedState, Box<dyn std::error::Error>> {
 ///     let (mut state, mut replay) = (ReplayedState::new(), log.replay(None));

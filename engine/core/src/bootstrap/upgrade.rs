@@ -40,10 +40,11 @@ pub enum UpgradeError {
 ///
 /// ```
 /// # extern crate kraftlog_core as kraftlog;
+/// use kraftlog::bare_log::{MetadataLog, Ticket};
 /// use kraftlog::bootstrap::{ReplayedState, metadata_version_upgrade};
 /// use kraftlog::codecs::features::MetadataVersion;
 /// use kraftlog::node::Node;
-/// use kraftlog::{Epoch, MetadataLog, Ticket};
+/// use kraftlog::Epoch;
 ///
 /// fn upgrade(
 ///     node: &Node,

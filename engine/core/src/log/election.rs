@@ -33,8 +33,9 @@ impl MetadataLog {
     ///
     /// ```
     /// # extern crate kraftlog_core as kraftlog;
+    /// use kraftlog::bare_log::{EpochEnd, MetadataDir, MetadataLog, VoteOutcome};
     /// use kraftlog::codecs::{quorum::Vote, uuid::Uuid};
-    /// use kraftlog::{Epoch, EpochEnd, LogConfig, MetadataDir, MetadataLog, NodeId, Offset, VoteOutcome};
+    /// use kraftlog::{Epoch, LogConfig, NodeId, Offset};
     ///
     /// # let temporary = tempfile::tempdir()?;
     /// # let dir = MetadataDir::open_blocking(temporary.path(), kraftlog::io::BackendChoice::Portable)?;

@@ -21,8 +21,8 @@ use std::sync::Arc;
 /// The metadata log of one open directory. Clones share it. Dropping the last one finishes what is queued and frees the
 /// directory.
 ///
-/// This guide is for a program with a consensus of its own. All others use `quorum::Member`, which keeps
-/// these rules for them.
+/// This guide is for a program with a consensus of its own. All others use `Member`, which keeps these rules
+/// for them.
 ///
 /// # Which append?
 ///
@@ -44,8 +44,9 @@ use std::sync::Arc;
 ///
 /// ```
 /// # use kraftlog_core as kraftlog;
+/// use kraftlog::bare_log::{Isolation, MetadataDir, MetadataLog};
 /// use kraftlog::io::BackendChoice;
-/// use kraftlog::{Epoch, Isolation, LogConfig, MetadataDir, MetadataLog};
+/// use kraftlog::{Epoch, LogConfig};
 ///
 /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// # let temporary = tempfile::tempdir()?;
@@ -121,7 +122,7 @@ use std::sync::Arc;
 ///
 /// ```
 /// # use kraftlog_core as kraftlog;
-/// use kraftlog::{FetchOutcome, Leader, MetadataLog};
+/// use kraftlog::bare_log::{FetchOutcome, Leader, MetadataLog};
 ///
 /// async fn follow(log: &MetadataLog, from: Leader, leader: &MetadataLog) -> Result<(), Box<dyn std::error::Error>> {
 ///     log.follow(from.epoch, from.node).await?;

@@ -32,8 +32,7 @@ impl NodeConfig {
     ///
     /// ```
     /// # extern crate kraftlog_core as kraftlog;
-    /// use kraftlog::NodeId;
-    /// use kraftlog::node::NodeConfig;
+    /// use kraftlog::{NodeConfig, NodeId};
     ///
     /// let config = NodeConfig::builder(NodeId(1), "/var/lib/node")
     ///     .voter(NodeId(1), "one.example", 9093)

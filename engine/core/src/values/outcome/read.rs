@@ -30,7 +30,7 @@ impl Fetched {
     /// ```
     /// # extern crate kraftlog_core as kraftlog;
     /// # fn print(log: &kraftlog::MetadataLog) -> Result<(), Box<dyn std::error::Error>> {
-    /// use kraftlog::{Isolation, codecs::metadata::MetadataRecord};
+    /// use kraftlog::{bare_log::Isolation, codecs::metadata::MetadataRecord};
     ///
     /// for record in log.read_blocking(log.start_offset(), Isolation::Committed, 1 << 20)?.records() {
     ///     println!("{:?}", MetadataRecord::decode(record?.payload())?.record);

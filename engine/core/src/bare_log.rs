@@ -1,0 +1,59 @@
+//! The log without the rules of a quorum, for a program with a consensus of its own.
+//!
+//! Begin with [`MetadataLog`]. Its page has a short program, and the rules that your consensus must keep. Most
+//! programs use a [`Member`] instead, which keeps these rules for them. They need this module only for the
+//! details of an [`OpenReport`](crate::OpenReport), or of the error inside an [`EngineError`](crate::EngineError).
+//!
+//! | operation | it takes or returns | its errors |
+//! | --- | --- | --- |
+//! | lock a directory | [`MetadataDir`] | [`DirError`] |
+//! | [open](MetadataLog::open) | [`LogConfig`](crate::LogConfig), [`Role`], [`OpenReport`](crate::OpenReport) | [`OpenError`], [`LogConfigError`] |
+//! | [vote](MetadataLog::vote) | [`VoteOutcome`], [`QuorumStateFile`] | [`QuorumWriteError`] |
+//! | [lead](MetadataLog::become_leader) | [`FetchAnswer`], [`Validity`] | [`LeadError`], [`EpochError`], [`LeaderChangeError`] |
+//! | [append](MetadataLog#which-append) | [`Ticket`], [`Appended`], [`Permit`] | [`AppendError`] |
+//! | [follow](MetadataLog#follow) | [`Leader`], [`EpochEnd`], [`FetchOutcome`], [`FollowerAppend`] | [`FetchError`], [`TruncateError`] |
+//! | [read](MetadataLog::read) | [`Isolation`], [`Fetched`] | [`ReadError`] |
+//! | [replay](MetadataLog::replay) | [`Replay`], [`Replayed`], [`ReplayBatch`] | [`ReplayError`], [`ReplayConflict`] |
+//! | [wait for a change](MetadataLog::watch) | [`Watch`], [`Ends`](crate::Ends) | [`WaitError`] |
+//! | [remove old records](MetadataLog::clean) | [`RetentionHold`] | [`DeleteError`], [`CleaningFailure`] |
+//! | [close](MetadataLog::close) | [`CloseReport`] | [`CloseError`] |
+//!
+//! After a failed sync, each write fails with [`Fenced`] as its cause. The types for snapshots are in
+//! [`snapshot`](crate::snapshot).
+//!
+//! Each name of this module also works at the root of the crate, such as `kraftlog::MetadataLog`.
+//!
+#![cfg_attr(feature = "loader", doc = "[`Member`]: crate::Member")]
+#![cfg_attr(not(feature = "loader"), doc = "[`Member`]: crate#features")]
+
+// The name of this module is not `log`: after `use kraftlog::*`, that name would hide the crate `log`.
+
+pub use crate::contents::observed::Watch;
+pub use crate::files::dir::{DirError, MetadataDir};
+pub use crate::log::append::Permit;
+pub use crate::log::append_as_follower::FollowerAppend;
+pub use crate::log::fetch::{FetchAnswer, FetchError, FetchOutcome};
+#[doc(alias("WAL", "write-ahead log", "journal"))]
+pub use crate::log::handle::MetadataLog;
+pub use crate::log::replay::{Replay, ReplayBatch, ReplayError, Replayed};
+#[doc(alias("completion handle"))]
+pub use crate::log::ticket::Ticket;
+pub use crate::log::vote::QuorumStateFile;
+pub use crate::values::config::{LogConfigError, Role};
+pub use crate::values::conflict::ReplayConflict;
+#[doc(alias("poisoned", "fail-stop"))]
+pub use crate::values::error::Fenced;
+pub use crate::values::hold::RetentionHold;
+pub use crate::values::ids::Leader;
+pub use crate::values::outcome::append::{AppendError, Appended};
+pub use crate::values::outcome::close::{CloseError, CloseReport, WaitError};
+pub use crate::values::outcome::delete::{CleaningFailure, DeleteError};
+pub use crate::values::outcome::epoch::{EpochError, LeadError, LeaderChangeError};
+pub use crate::values::outcome::open_error::{Evidence, OpenError, ValidAfter};
+pub use crate::values::outcome::open_report::{
+    LostEnd, NoSpace, OutdatedVote, Scanned, StateFault, TornTail,
+};
+pub use crate::values::outcome::read::{Fetched, Isolation, ReadError};
+pub use crate::values::outcome::truncate::TruncateError;
+pub use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
+pub use crate::values::position::{EpochEnd, Validity};
