@@ -283,6 +283,10 @@ fn every_span_has_the_name_and_the_fields_in_the_documentation() {
     let truncated = spans.iter().find(|(metadata, _)| metadata.name() == "kraftlog.truncate").unwrap();
     assert_eq!((truncated.1.0["was"].as_str(), truncated.1.0["end"].as_str()), ("4", "3"));
 
+    // Filters name this target, so it must not follow the files of recovery into their folders.
+    let recovered = spans.iter().find(|(metadata, _)| metadata.name() == "kraftlog.recover").unwrap();
+    assert_eq!(recovered.0.target(), "kraftlog::recover::run");
+
     let mut in_source = BTreeSet::new();
     spans_in_source(&Path::new(env!("CARGO_MANIFEST_DIR")).join("core/src"), &mut in_source);
     assert_eq!(in_source, listed("Spans").into_keys().collect());
