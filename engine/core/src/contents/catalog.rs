@@ -1,7 +1,7 @@
 //! The snapshot files of a partition directory, from one listing.
 //!
 //! The listing contains the sizes, so that any number of snapshots needs no open file. The catalog knows
-//! names and sizes only: `files/snapshot/inspect.rs` reads the files, and `recover/choose_snapshot.rs` decides which
+//! names and sizes only: `files/snapshot/inspect.rs` reads the files, and `recover/decide/choose_snapshot.rs` decides which
 //! snapshot a log starts from.
 
 use crate::values::error::not_a_file;

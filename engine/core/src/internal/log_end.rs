@@ -1,6 +1,6 @@
 //! Recovery's rules for where a log starts and whether it has lost its end, for a log that was read past its damage.
 //!
-//! `recover/decision.rs` applies the same rules for an open.
+//! `recover/decide/decision.rs` applies the same rules for an open.
 
 use crate::inspect::{LogFiles, SegmentsRead};
 use crate::recover::decide::choose_snapshot::SnapshotPlan;
