@@ -14,12 +14,14 @@ case $version in
 esac
 [ -n "$line" ] || { sed -n '2,/^[^#]/s/^# //p' "$0" >&2; exit 2; }
 passed=0 failed=0 skipped=0 work=
+to_repeat= # A random case sets it to the variables that repeat a failure, such as SEEDS=7.
 # shellcheck source=kafka.sh
 . "$here/lib/kafka.sh"
 . "$here/lib/kraftlog.sh"
+. "$here/lib/seeds.sh"
 
 ok() { echo "ok $1: $2"; passed=$((passed + 1)); }
-fail() { echo "FAIL $1: $2 (log: $3)"; failed=$((failed + 1)); }
+fail() { echo "FAIL $1: $2${to_repeat:+; repeat with $to_repeat} (log: $3)"; failed=$((failed + 1)); }
 skip() { echo "skip $1: not run: $2"; skipped=$((skipped + 1)); }
 
 is_selected() { matches "$1" "${INTEROP_ONLY:-*}"; } # CASE
@@ -38,7 +40,7 @@ matches() { # CASE PATTERNS
 try() { # CASE FUNCTION [ARGUMENT]...: FUNCTION sets `said`; if it fails, it sets `why`, and `where` to the most useful file, or `missing` if it cannot run here
     is_selected "$1" || return 0
     if is_left_out "$1"; then skip "$1" "left out by INTEROP_SKIP"; return; fi
-    why=unknown where=$work said= missing= case_name=$1
+    why=unknown where=$work said= missing= to_repeat= case_name=$1
     if "${@:2}"; then ok "$1" "$said"; elif [ -n "$missing" ]; then skip "$1" "$missing"; else fail "$1" "$why" "$where"; stop_all; fi
 }
 

@@ -2,7 +2,8 @@
 # Sourced by ../voter: nodes are killed again and again, while a client creates topics. Then Kafka replaces our voter.
 
 voter_survives_kills() {
-    local kills=${KILLS:-50} seed=${VOTER_SEED:-1} killed=()
+    local kills=${KILLS:-50} seed=$first_seed killed=()
+    to_repeat="SEEDS=$seed"
     RANDOM=$seed
     start_without_voter || return 1
     start_voter --lead-seconds 1

@@ -61,10 +61,15 @@ lost_election() { program tests Simulation lost-election && engine_was_quiet "$w
 late_commit() { program tests org.apache.kafka.raft.LateCommitCheck && engine_was_quiet "$where"; }
 
 simulation() { # real|power-cuts
-    local bridge seeds=${SEEDS:-1..3} jvm=("${jvm[@]}" -XX:TieredStopAtLevel=4)
+    local bridge failed_seed jvm=("${jvm[@]}" -XX:TieredStopAtLevel=4)
     build_bridge_with_profile crash || return 1
 
-    program tests Simulation "$1" "${seeds%..*}" "${seeds#*..}" && engine_was_quiet "$where"
+    # The program takes the first and the last seed.
+    program tests Simulation "$1" "$first_seed" $((end_seed - 1)) && engine_was_quiet "$where" && return 0
+
+    failed_seed=$(sed -nE 's/^[A-Za-z]+ fails with seed ([0-9]+):.*/\1/p' "$output" | head -1)
+    to_repeat="SEEDS=${failed_seed:-$first_seed..$end_seed}"
+    return 1
 }
 
 mistake_is_found() { # ENDING PATTERN: of the files that are not synced, and of the failure

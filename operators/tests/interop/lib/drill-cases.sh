@@ -2,6 +2,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of the other files in this folder
 
 seeded() { # SEED
+    to_repeat="SEEDS=$1"
     seed_random "$1"
     # With the long delay, the disks still have *-delete directories at the loss.
     pick 100 600000

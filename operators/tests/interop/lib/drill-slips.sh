@@ -7,6 +7,7 @@ slip() { # SEED
     local -A outcome=()
     (($1 % 4)) || is_rebuilt=1
     (($1 % 5 < 3)) || is_open=true
+    to_repeat="SEEDS=$1"
     seed_random "$1"
 
     # Each slip has two variants, 0 and 1.

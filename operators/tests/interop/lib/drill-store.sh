@@ -6,6 +6,7 @@ recipient=''
 
 from_store() { # SEED
     local program
+    to_repeat="SEEDS=$1"
     for program in "${WEED:-weed}" age-keygen curl; do
         command -v "$program" >/dev/null || { missing="$program is missing"; return 1; }
     done

@@ -1,7 +1,7 @@
 # Sourced by ../frozen: makes the states, and starts Kafka on them. Node 11 is a broker and the only voter, and node 12 is a broker.
 # shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of the other files in this folder
 
-seed=${FROZEN_SEED:-1}
+seed=$first_seed
 moments=${FROZEN_MOMENTS:-200}
 states='' # has the folders moment-N and older-N; each has 11.properties and 12.properties with relative paths, 11, 12, and records
 

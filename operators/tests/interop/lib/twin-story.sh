@@ -10,6 +10,7 @@ stop_ms=0      # when the cluster was stopped for the rescue
 
 rescue_beside_twins() { # SEED: twelve seeds in a row have each combination of the first three choices
     local transaction_version=$(($1 % 2 ? 0 : 2)) returns=$(($1 % 3 == 0)) stop=TERM features=()
+    to_repeat="SEEDS=$1"
     if (($1 / 2 % 2)); then outage=TERM; else outage=KILL; fi
     # After a kill, Kafka makes the indexes again.
     (($1 % 5)) || stop=KILL

@@ -4,7 +4,8 @@
 everything=(--all --remove-configs --remove-acls --allow-record-loss)
 
 revert_changes() {
-    local seed=${UNDO_SEED:-1} point facts
+    local seed=$first_seed point facts
+    to_repeat="SEEDS=$seed"
     begin_case && start_quorum "$cluster_id" 1 '11 12 13' || return 1
     ask mistakes "$((seed + 1000))" 60 "$cluster/earlier.txt" && ask remember before && take_copy || return 1
     expect_run 0 . "$kraftlog" backup copy --to store || return 1
