@@ -60,6 +60,8 @@ kafka_holds() { # Kafka formats the directory and runs; then our programs must r
     said="open and format refused while Kafka runs ($(tail -1 "$base/locked.err" | sed "s#$base/##" | cut -c1-160))"
 }
 
+# `kraftlog dump` must print the same lines as Kafka's classes for each segment and snapshot. An open must find the same start, end, epochs,
+# snapshots, and records as Kafka's log class. `read_killed` and `read_again` repeat this comparison.
 read_stopped() {
     ask first-2 topic first-0 5 create second 3 || return 1
     no_faults first && stop_node first || return 1
@@ -120,6 +122,7 @@ our_write() { # TOPIC [--abort]: sets topic, snapshot, written_end, written_epoc
     return 1
 }
 
+# kraftlog leads an epoch, appends, writes a snapshot with the loader, and appends again. Kafka must start on that snapshot, and continue.
 write_and_continue() {
     our_write ours || return 1
 
@@ -165,6 +168,7 @@ read_again() {
     said="$lines of dump equal; open agrees: $found"
 }
 
+# Kafka must start with everything that kraftlog has acknowledged, although kraftlog did not close the log.
 write_killed() { # Kafka has used the directory since our last open. Our program aborts, so preallocated space stays after the log.
     our_write killed --abort || return 1
     boot fourth || return 1

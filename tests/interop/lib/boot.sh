@@ -1,4 +1,4 @@
-# Sourced by ../run: starts real nodes on directories that kraftlog formatted.
+# Sourced by ../run: starts real nodes on directories that kraftlog formatted. Each must become active, and accept writes of a client.
 
 # What a client must see after a format with `with_users`.
 has_users=(feature transaction.version 1 scram alice SCRAM-SHA-256 4096 scram bob SCRAM-SHA-512 8192)

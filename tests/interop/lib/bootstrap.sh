@@ -9,6 +9,7 @@ bootstrap_places=( # by node id: which files have the bootstrap records (KIP-117
     [5]="no file"
 )
 
+# The first leader finds its records in the zero checkpoint, in bootstrap.checkpoint, in both, or in neither (KIP-1170).
 bootstrap_files() {
     local dir=$work/bootstrap id configs=()
     mkdir -p "$dir"

@@ -1,4 +1,5 @@
-# Sourced by the scripts in the parent folder, which define `cases`: the release, one line of output for each case, and the end of a run.
+# Sourced by each script that defines `cases`: the release, one line of output for each case, and the end of a run.
+# For an unknown release, it prints the comment at the top of that script as its usage.
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 root=$(cd "$here/../.." && pwd)
@@ -12,7 +13,7 @@ case $version in
     3.9.1 | 3.7.2) line=${has_cases_for_3:+3} ;;
     *) line= ;;
 esac
-[ -n "$line" ] || { sed -n '2,/^[^#]/s/^# //p' "$0" >&2; exit 2; }
+[ -n "$line" ] || { sed -nE '2,/^[^#]/{/^# shellcheck /d;s/^# ?//p;}' "$0" >&2; exit 2; }
 passed=0 failed=0 skipped=0 work=
 to_repeat= # A random case sets it to the variables that repeat a failure, such as SEEDS=7.
 # shellcheck source=kafka.sh

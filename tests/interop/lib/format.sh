@@ -74,6 +74,8 @@ format_all() { # formats a directory for each mode with both programs; one JVM r
     driver same-format "$pairs" >"$work/format/results" 2>"$work/format/results.err"
 }
 
+# With the same arguments, both programs must write the same names, modes, and bytes, and print the same text. Not compared are the file
+# `.lock`, and the bytes that must differ, which driver/SameFormat.java names.
 format_same() { # compares the two directories and outputs; the mode is the end of case_name
     local mode=${case_name#format/} dir
     dir=$work/format/$mode where=$work/format/$mode
@@ -90,6 +92,7 @@ format_same() { # compares the two directories and outputs; the mode is the end 
     said="same names, modes, bytes, and output as Kafka"
 }
 
+# Each result must equal the directory that Kafka's tool writes without a kill. Needs strace.
 format_interrupted() { # kills the command before each step that changes files, and runs it again
     command -v strace >/dev/null || { missing="no strace"; return 1; }
     local dir=$work/interrupted call nth at count=0 kafka=$work/format/combined-two-dirs-with-users/kafka

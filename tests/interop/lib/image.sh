@@ -1,6 +1,9 @@
 # Sourced by ../run: Kafka's metadata image as the judge of random histories, and of the records of fits.
 # shellcheck shell=bash disable=SC2034,SC2154 # cases.sh sets and reads these variables.
 
+# Random histories with every record type and version run through both images. After each batch, both must give the same snapshot records,
+# also for older metadata.versions, and name the same data that such a version cannot store. Kafka must refuse the records that we refuse.
+# The tests in tests/src/image compare with the stored digests of this case, without Java.
 image_histories() {
     local dir=$work/histories stored=$root/tests/fixtures/image-4.4.0/digests.txt
     mkdir -p "$dir"
@@ -16,6 +19,7 @@ image_histories() {
     said="$(wc -l <"$stored") histories have the snapshot records, losses, and conflicts of Kafka's image"
 }
 
+# The fits come from the model of replication in tests/src/fit. Kafka's image must have the same topics, partitions, and configs as ours.
 fit_images() {
     local dir=$work/fits count
     mkdir -p "$dir"

@@ -1,5 +1,6 @@
 # Sourced by ../run: nodes that were never formatted start with kraftlog, learn their cluster id, and continue as real Kafkas.
 
+# Both nodes ask a live controller for the cluster id, with DescribeCluster. The broker must then register and take records.
 join_cluster() { # a broker with two log directories, and a controller that is no voter
     local dir=$work/join c b o id
     mkdir -p "$dir"

@@ -1,5 +1,8 @@
 # Sourced by ../run: Kafka's log class as the judge of random operations.
 
+# Random scripts run through Kafka's class KafkaRaftLog and through kraftlog: appends of leaders and followers, truncations, own and received
+# snapshots, removal of old records, reads, and restarts. tests/src/bin/interop-node/judge/mod.rs says what must be equal.
+# A script ends early if Kafka has replaced an empty log.
 judge_log() {
     local dir=$work/judge code failed_seed
     mkdir -p "$dir"

@@ -1,6 +1,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # Variables are shared with the other files of ../run.
 # Sourced by ../run: Kafka starts on a snapshot of the loader, which is all that is left of its metadata.
 
+# The retention of the loader removes all segments and snapshots that Kafka wrote. A client must still see the same cluster as before.
 loader_snapshot_only() {
     local base=$work/loader controller_port broker_port sasl_port snapshot kind count counts=''
     mkdir -p "$base"

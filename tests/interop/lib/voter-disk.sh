@@ -1,5 +1,6 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # Variables are shared with the other files of ../voter.
-# Sourced by ../voter: the disk of our voter hangs while it leads.
+# Sourced by ../voter: the disk of our voter hangs while it leads. Kafka must take over in time. When the disk works again, our voter
+# must follow and catch up without a restart. The disk is that of tests/slow-disk, which needs FUSE.
 
 takeover_seconds_max=15
 

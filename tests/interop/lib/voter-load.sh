@@ -4,6 +4,7 @@
 load_clients=64
 load_seconds=10
 
+# The controllers must follow without an election, store the batches that several clients share unchanged, and then take over.
 voter_leads_under_load() {
     local id batches records rate
     # Each node keeps all records. With this timeout, a JVM begins no election before it has had a leader.

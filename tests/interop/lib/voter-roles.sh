@@ -6,6 +6,7 @@ bootstrap_users=12000
 # One more than a batch can have.
 transaction_records=10001
 
+# While one of the two JVMs is stopped, only the fetches of our voter can commit a new topic.
 voter_follows() {
     local before count
     start_without_voter || return 1
@@ -33,6 +34,7 @@ starts_after() { # ID OFFSET
     ((10#$(basename "${segments[0]}" .log) > $2))
 }
 
+# The evidence is in Kafka's own log lines: it follows our voter, truncates a diverged log for it, and receives a snapshot from it.
 voter_leads() {
     start_without_voter || return 1
     start_voter
@@ -123,6 +125,7 @@ use_appended_topics() {
     [ ${#operations[@]} -gt 0 ] && client "$cluster/served.log" "${address[$broker]}" "${operations[@]}"
 }
 
+# Our voter leads a new cluster first, and writes more than 8 MiB of users, and then a large transaction. Kafka takes over with all of it.
 # Only the directory of our voter has the users, so Kafka can have them only from its log.
 voter_bootstraps() {
     local id suffix bytes

@@ -2,6 +2,8 @@
 # Sourced by ../voter: three members of the engine make their static quorum dynamic, and add a fourth voter.
 # Then Kafka runs on the four directories.
 
+# The members run in interop-node, without the example. Their batch of the upgrade must be like Kafka's. Kafka must then name
+# kraft.version 1, and the same ids, directories, and endpoints.
 members_upgrade() {
     local id expected
     cluster=$work/$case_name

@@ -6,6 +6,9 @@ truncations_min=5
 # More than a segment gets in its five seconds.
 segment_records_max=200
 
+# The controllers are also killed while their logs have diverged. At each fifth restart, a controller runs on Kafka's own log class.
+# One voter is replaced, and one falls behind the log start. No call of the engine may fail. At the end, each node must have each
+# acknowledged topic, and `verify --deep` must call the directories sound.
 live_quorum() {
     local bridge id round kills=${KILLS:-50} voters=(1 2 3)
     build_bridge_with_profile crash && format_quorum || return 1

@@ -60,6 +60,8 @@ lost_election() { program tests Simulation lost-election && engine_was_quiet "$w
 
 late_commit() { program tests org.apache.kafka.raft.LateCommitCheck && engine_was_quiet "$where"; }
 
+# Each scenario runs once for each seed. With `real`, a restart of a node closes its log cleanly. With `power-cuts`, the disks are
+# simulated, and each restart is a power cut between two polls of Kafka's Raft client. Two of the scenarios restart nodes that have data.
 simulation() { # real|power-cuts
     local bridge failed_seed jvm=("${jvm[@]}" -XX:TieredStopAtLevel=4)
     build_bridge_with_profile crash || return 1
@@ -72,6 +74,7 @@ simulation() { # real|power-cuts
     return 1
 }
 
+# The simulation with power cuts must be able to find a missing sync. So it must fail on a disk that ignores some syncs.
 mistake_is_found() { # ENDING PATTERN: of the files that are not synced, and of the failure
     local bridge loss
     build_bridge_with_profile crash || return 1

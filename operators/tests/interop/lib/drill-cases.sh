@@ -1,6 +1,8 @@
 # Sourced by ../drill: the seeded drill, and other ways to lose and restore a cluster.
 # shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of the other files in this folder
 
+# The events are those of drill-history.sh: outages of brokers, moves of partitions, changes of topics, transactions, and commits of groups.
+# The backup is a saved log directory, or comes from `observe --once`. In some seeds, the brokers keep their metadata logs.
 seeded() { # SEED
     to_repeat="SEEDS=$1"
     seed_random "$1"
@@ -28,6 +30,7 @@ stop_brokers() { # one after the other, so that the ISRs shrink
     done
 }
 
+# The restore has no copy of the metadata, only the surveys. The brokers start before the controller.
 rebuild() {
     local brokers_first=1
     start_cluster rebuild separate && play_history 1 && lose_metadata all || return 1
@@ -43,6 +46,7 @@ second_loss() { # the producers between the two losses have ids and epochs that 
     restore_with_surveys --from "$cluster/backup" && start_restored 12 11 13 && check_restored && conclude "one backup was restored twice"
 }
 
+# Three nodes are both broker and controller. After the restore, all three must be voters again.
 combined() { # combined|combined-static
     start_cluster "$1" "$1" && play_history 1 && lose_metadata all || return 1
     restore_with_surveys --from "$cluster/backup" && start_restored && check_restored || return 1
@@ -97,6 +101,7 @@ written_again() { # producers write after a restore without surveys, so all batc
     start_restored 13 12 11 && check_restored && conclude "the comparison found a batch that the ends do not show"
 }
 
+# One broker has also lost its disks, and the others take its replicas. A partition that only this broker had comes back empty.
 lost_broker() {
     local lost name
     start_cluster lost-broker separate && add_topic pairs 11:12,12:13,13:11 && play_history 2 || return 1
@@ -183,6 +188,8 @@ undelete() { # "Bring the records back" of docs/undo.md, after a retention was r
         conclude "the deleted topic is back with its retention, a later retention has stayed, and a group begins at the first records"
 }
 
+# For each topic, a broker must report the retention of the suspension, and after its end the topic's own retention.
+# The case sets no limit for the time.
 many_topics() { # prints the time that the end of the suspension takes
     local count=5000 jvm=("${jvm[@]}" -Xmx1g "-Dcall.seconds.max=$step_seconds_max") began seconds
     start_cluster many-topics separate broker.session.timeout.ms=60000 log.retention.check.interval.ms=300000 log.cleaner.backoff.ms=15000 &&

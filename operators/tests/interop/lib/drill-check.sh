@@ -1,4 +1,11 @@
 # Sourced by ../drill: what a restored cluster must have and do.
+#
+# - No broker has set a replica aside. Each topic has its id and its partitions, and the ISRs become complete.
+# - A consumer reads each acknowledged record once, at its offset, and no aborted or removed record. Of a compacted topic, it reads the
+#   last value of each key.
+# - Groups have their offsets. Producers, transactions, and commits of offsets continue, and no offset is used twice.
+# - The records are still there after retention and compaction have run on each broker, before and after the end of the suspension.
+# - The files that the broker joins have kept are unchanged, and no node has logged a fault.
 # shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of the other files in this folder
 
 records=0 # how many acknowledged records the last check has read

@@ -1,4 +1,14 @@
 # Sourced by ../drill: the story that all slips share. In a cluster with an authorizer, the topic `payments` is deleted, and comes back alone.
+#
+# Four ordinary users log in with SASL. After the deletion, a user loses its ACLs, another topic gets its first ACL, and a retention is
+# raised. Then `restore --undelete` brings the topic back. At the end of each slip:
+#
+# - A consumer with read_committed gets each committed record once, and no aborted one, also after the same transactional ids have ended
+#   more transactions.
+# - No user may do anything on a topic that it could not do before the restore, by the authorized operations that a broker reports.
+#   Without --rebuild, no user has lost an operation either.
+# - The consumer group of the deleted topic begins at its first records.
+# - The deleted topic, and the one whose retention was raised, have their last retention. After --rebuild, it is unlimited.
 # shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of the other files in this folder
 
 is_open=false # allow.everyone.if.no.acl.found

@@ -72,6 +72,8 @@ compare_replicas() { # FILE: follows the refusal in it, and replaces the surveys
     chosen+=' (compared)'
 }
 
+# Any other refusal fails the case. A history justifies a doubt if, for example, a broker has records under an old topic id, its metadata
+# log is newer than the backup, it is lost, or no high watermark decides between two replicas.
 answer_refusal() { # FILE: sets more to an option that it offers, if the history justifies the doubt
     local name producer
     more=(--choose-topic set-aside)

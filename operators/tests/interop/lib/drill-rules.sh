@@ -1,6 +1,16 @@
 # Sourced by ../drill: replicas that could mislead the choice of a leader, and clients that run through a restore.
 # shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of the other files in this folder
 
+# Each topic makes it hard to choose the right leader:
+#
+#   unclean            it allows unclean elections
+#   trimmed, expired   deleteRecords or the retention has emptied the current replica
+#   tail, idle         the stale replica has a longer, uncommitted tail, with and without records of the new leader
+#   damaged            the longest replica has a damaged batch
+#   future             a throttled move has left a *-future replica
+#   sparse             the last batch of a compacted replica is below its log end
+#
+# The test makes `damaged` and `sparse` by changing files.
 misleading_replicas() { # broker 13 is stale in each topic, and starts first
     local kept
     # A paused broker must keep its session. A move between directories needs several fetches, so that a throttle can hold it.

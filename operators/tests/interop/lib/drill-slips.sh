@@ -1,4 +1,10 @@
 # Sourced by ../drill: the operator makes one mistake while a deleted topic comes back. A command must refuse, or its advice must lead back.
+#
+# Such a mistake is a slip. The seed modulo 6 chooses it, so SEEDS=1..13 has both variants of each slip. In every fourth seed, all
+# metadata logs are lost, and the restore has --rebuild. `as_root` (seeds 4 and 10) needs root.
+#
+# The controller does not register a broker that starts before its broker join. But that broker still removes its *-delete directories,
+# so its join refuses. The remedy is a second restore, with the saved directories.
 # shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of the other files in this folder
 
 slip() { # SEED

@@ -4,6 +4,8 @@
 store=s3://bucket/prod
 recipient=''
 
+# The observer writes encrypted backups to SeaweedFS, and removes old records from its own log. At 50 random offsets, the store must have
+# the same state as the controller's log. Then only the store is left. Needs WEED (see ../../s3-server), age-keygen, and curl.
 from_store() { # SEED
     local program
     to_repeat="SEEDS=$1"

@@ -1,4 +1,7 @@
 # Sourced by ../frozen: runs our commands on each state, and compares their answers with what Kafka does.
+#
+# An exit status other than 0 is a refusal. A state is harmful if Kafka logs a fault when it starts there, or if a consumer then misses an
+# acknowledged record.
 # shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of the other files in this folder
 
 refused_max=${FROZEN_REFUSED:-10}
@@ -57,6 +60,7 @@ run_all_calls() {
 
 has_warning() { grep -q '^Warning' "$1"/out/check-start-*; } # STATE
 
+# Each refused moment must be harmful. The case also fails if there are more of them than Kafka may judge.
 refusals_are_right() {
     local state sample false_alarms=0
     # Each combination of refusing calls gets its turn before any gets a second one.
@@ -91,6 +95,7 @@ older_logs_are_noticed() {
     ((harmful > 0)) || { why='no older log did harm, so the case shows nothing'; return 1; }
 }
 
+# For each harmful state, `check-start` must refuse or warn for one of the two nodes.
 harm_is_announced() { # STATE...: sets harmful
     local state ours missed=0
     harmful=0

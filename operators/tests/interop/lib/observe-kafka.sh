@@ -7,6 +7,8 @@ prepare_both() { # NAME: formats the only voter and the observer
     format_node 1 --standalone && format_node 2 --no-initial-controllers
 }
 
+# The only voter is the test leader of tests/src/leader. Kafka follows it through restarts and a snapshot transfer, and both logs must
+# have equal bytes.
 kafka_follows() { # a leader on the engine
     local epoch steps end snapshot
     prepare_both kafka-follows || return 1
@@ -32,6 +34,8 @@ has_or_ended() { # END
     same_bytes 2 1 "$1" || ! running "${node_pid[kafka]}"
 }
 
+# `kraftlog observe` and Kafka's observer both catch up with 100,000 partitions. The case prints the time and the peak memory of both, and
+# what kraftlog needs while it is idle. It sets no limit for these figures.
 measure_beside_kafka() { # both fetch from a Kafka leader
     local ms kib ticks ours
     [ -e /proc/self/status ] || { missing="no /proc"; return 1; }

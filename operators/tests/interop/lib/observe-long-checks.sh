@@ -1,6 +1,8 @@
 # Sourced by ../observe: judges the files that observe-long.sh has recorded. Each check adds its figures to `said`, and reports with `fault`.
 # shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of the other files in this folder
 
+# No warning may be false, and each change must be printed once. Memory, file handles, threads, and disk space must not grow after the
+# first sixth of the run.
 judge_long_run() {
     said="$((SECONDS - start)) s, $(wc -l <"$cluster/leader-changes") leader changes, $(wc -l <"$cluster/stalls") stalls, $compared equal bytes"
     check_warnings

@@ -13,6 +13,8 @@
 # Each change prints more than 2,000 bytes, so this many fill a pipe of 64 KiB.
 changes_for_full_pipe=40
 
+# The observer follows over SASL_SSL, through six leader changes, re-authentications, a client certificate that is renewed and expires,
+# and a reader of its output that stalls.
 run_long() {
     local program sixth start first_end expiry status_address secure=() keys=$work/long-keys secret=secret-of-a-test
     for program in openssl curl; do command -v "$program" >/dev/null || { missing="no $program"; return 1; }; done

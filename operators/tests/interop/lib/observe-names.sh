@@ -1,6 +1,7 @@
 # Sourced by ../observe: an observer finds a controller by its host name, and checks that name in the certificate.
 # shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of the other files in this folder
 
+# To test the static program, name it in KRAFTLOG_BIN.
 follow_by_name() {
     local tls_port keys=$work/name-keys secret=secret-of-a-test
     command -v openssl >/dev/null || { missing="no openssl"; return 1; }
@@ -22,6 +23,8 @@ follow_by_name() {
     stop_all
 }
 
+# With a private /etc, which needs `unshare -rm`: myhostname in nsswitch.conf, and a name with two addresses. The first address refuses
+# connections, so the observer must use the second.
 follow_with_private_names() {
     local name first
     mkdir "$cluster/etc"

@@ -8,6 +8,13 @@
 
 cleanings=3
 
+# After the first backups, the proxy begins to change the records that the leader sends:
+#
+#   tags    each PartitionRecord and every third other record gets an unknown tagged field
+#   types   also, two of three NoOpRecords get an unknown type or version, and snapshots get an unknown record after each TopicRecord
+#
+# Retention must still work, and no backup may fail or leave a gap. Each backup must have exactly the batches that the proxy sent, and so
+# must the restored directory. Once the proxy changes records, each backup must begin with a snapshot that Kafka wrote.
 follow_newer_kafka() { # types|tags
     local proxies=() upgrade_offset backup_end round copy_kib=() store_kib=() backups restored_bytes commands=0 start=$SECONDS
     start_cleaning_quorum "newer-$1" && start_proxy "$1" && start_changes && start_backed_up_observer && upgrade_quorum || return 1

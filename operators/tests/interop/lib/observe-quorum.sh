@@ -3,6 +3,8 @@
 
 observers=() observe_with=() leader='' leader_epoch='' kills=0
 
+# One observer for each back end follows through a snapshot transfer, leader changes, and its own kills, and must cause no election.
+# Its bytes and images must equal the leader's. Then all controllers are deleted, and a restore must bring back every acknowledged topic.
 follow_quorum() {
     local name changes=0 end
     start_separate_controllers && start_changes && until_true has_snapshots || return 1

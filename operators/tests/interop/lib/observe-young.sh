@@ -12,6 +12,7 @@ follow_young_quorum() {
     said="waits for the first leader, also with SCRAM and ACLs; no advice on security.protocol on a second listener; takes the id of a stopped observer, not of a running one"
 }
 
+# While only one of three controllers runs, an observer must wait, and must not report a wrong password or a missing ACL.
 wait_for_first_leader() { # until then, a controller knows neither the users of SCRAM nor the ACLs
     local id name
     { cat "$cluster/client.properties"; echo sasl.mechanism=SCRAM-SHA-256; } >"$cluster/scram.properties"
@@ -31,6 +32,7 @@ wait_for_first_leader() { # until then, a controller knows neither the users of 
     done
 }
 
+# A leader change must not cause the advice to change security.protocol.
 follow_second_listener() { # a static quorum announces only the addresses of its first listener
     local kill
     start_observer second --command-config "$cluster/client.properties"
@@ -43,6 +45,7 @@ follow_second_listener() { # a static quorum announces only the addresses of its
     check_copy second "$leader" --command-config "$cluster/client.properties"
 }
 
+# The node id of a stopped observer is free at once, and that of a running one is refused.
 reuse_node_id() {
     local start
     start_observer owner "${plain[@]}" --node-id 77

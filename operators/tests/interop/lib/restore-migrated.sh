@@ -1,4 +1,7 @@
 # Sourced by ../restore: Kafka 3.9 migrates a cluster from ZooKeeper. Then its controllers are lost, and come back from backups.
+#
+# The broker keeps version=0 in its meta.properties. After the migration, each directory and each backup must be sound, also after an
+# upgrade to Kafka 4.4.0. A client reads all records after each restore, and after the upgrade.
 # shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of the other files in this folder
 
 migrated_cluster() {

@@ -15,6 +15,7 @@ follow_in_cluster() { # TITLE ID...: for the steps that use a folder in the curr
     cd "$before" && return $code
 }
 
+# One controller is restored, and the other two get its log by a controller join. Then the restored one is killed.
 stays_static() { # three of three controllers
     start_cluster stays-static 3 static && no_faults old || return 1
     kill_node old
@@ -31,6 +32,7 @@ stays_static() { # three of three controllers
     said="three static voters are back; the broker followed without a restart; the quorum continued after the restored node was killed"
 }
 
+# The empty controller starts first, and must not win an election. The survivor does its controller join in its own directory.
 empty_voter() { # controller 2 survives; 3 is formatted against the plan; controllers do not register at this metadata.version
     start_cluster empty-voter 3 static --release-version 3.6 || return 1
     kill_node old

@@ -1,5 +1,6 @@
-# Sourced by ../restore: the cases.
+# Sourced by ../restore: the cases in which the restored quorum is dynamic. The comment of a case begins with what is lost.
 
+# The broker gives its log for the restore, and follows the new controller without a restart. The quorum must then survive that controller.
 all_lost() { # three of three controllers; the disk of the third is found again after the restore
     start_cluster all-lost 3 dynamic || return 1
     no_faults old || return 1
@@ -194,6 +195,7 @@ delete_old_segments() { # [dry-run]: Kafka does this once in a minute; sets log_
     return 0
 }
 
+# That broker must stop with the error that the manual names. A second restore, from its log, brings back everything.
 longer_broker() { # a backup is restored, and the running broker, whose log is longer, is not named
     need_cluster || return 1
     local backup=$cluster/backup error='requested truncation to offset .* below the current high watermark'
@@ -212,6 +214,7 @@ longer_broker() { # a backup is restored, and the running broker, whose log is l
     said="the broker stopped with the error of the manual; a restore from its log brought back every topic and record, epoch $epoch"
 }
 
+# No later record of an idempotent or transactional producer may be lost because Kafka gives out one of these ids again.
 older_copy() { # the newest copy is not used; the broker still has the records of producers whose ids the older copy does not know
     need_cluster || return 1
     local saved=$cluster/saved records=() writer

@@ -221,6 +221,17 @@ after_rescue() {
     ask twin-await-markers
 }
 
+# A failure names the kinds of its differences, and the pairs that have them:
+#
+#   aborted records    a consumer with read_committed gets records of an aborted transaction
+#   missing records    it gets fewer records than from the twin
+#   extra records      it gets other records than from the twin
+#   search by time     a consumer that begins at a time gets another first record than from the twin
+#   replicas           the topic has another number of replicas
+#   open transaction   consumers stop at a transaction that the application has ended
+#   refused write      a producer that has lived through the rescue cannot write its next transaction
+#   question           twin-questions.sh cannot answer a refusal of `restore`
+#   wrong twin         the twin itself lacks a committed record, or shows an aborted one
 give_verdict() {
     local agreement
     settle && ask twin-compare "$differences" "$stop_ms" "$retention_ms" && agreement=$answer && no_faults_ever || return 1

@@ -3,6 +3,9 @@
 
 everything=(--all --remove-configs --remove-acls --allow-record-loss)
 
+# `history` and an observer must name each change with its offset. Kafka's admin client must describe the expected state after
+# `revert --all`, after the undo of that revert, and after a revert into a new cluster with other broker ids.
+# A user name with quotes, shell syntax, and control characters must stay plain text, also in a printed command.
 revert_changes() {
     local seed=$first_seed point facts
     to_repeat="SEEDS=$seed"
