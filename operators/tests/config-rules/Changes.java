@@ -7,7 +7,31 @@ import java.util.Set;
 import java.util.TreeMap;
 import org.apache.kafka.common.config.ConfigDef.ConfigKey;
 
-/** Changes SEED: prints random reverts of the dynamic configs of a broker, and whether a real one applies them. README.md has the format. */
+/**
+ * Changes SEED: prints random reverts of the dynamic configs of a broker, and whether a real one applies them.
+ *
+ * A case begins with a line `verdict WORD`, which has Kafka's reason after a refusal. Its other lines are `earlier OWNER key=value`,
+ * `live OWNER key=value`, and `selected OWNER key`. The owner is `own` for broker 1, and `all` for the default of all brokers.
+ * The broker gets the earlier configs, then the live ones, and then the earlier values of the selected keys. A number of threads changes
+ * in one jump or in steps. `revert` sees neither that, nor the broker's file.
+ *
+ * <pre>
+ * accepted   The broker applies the result. `revert` must send it, but a jump of threads may wait for a second revert.
+ * ignored    It leaves a selected config out, and applies the others. `revert` must mark an item as `mayBeRefused`.
+ * refused    It applies nothing. `revert` must hold or mark an item.
+ * </pre>
+ *
+ * The cases leave out:
+ *
+ * - What operators/replica/src/revert/broker_rules.rs assumes, because no metadata shows it: a broker that has refused both the earlier
+ *   and the live configs, and a file with a local retention, a copy lag, `max.connections.per.ip=0`, or a buffer that is too small for
+ *   the cleaner's threads.
+ * - A number of threads that has gone elsewhere between the two states, and has returned by a jump.
+ * - Host names in `max.connections.per.ip.overrides`, which the broker looks up.
+ * - Changes of `listeners`, real key stores, and plugins. `revert` marks each change of listeners and plugins. It marks one of TLS or
+ *   SASL only beside a retention that must grow.
+ * - The parts of a controller, and those of remote storage beyond their numbers of threads.
+ */
 public final class Changes {
     private static final int COUNT_PER_FILE = 500;
     private static final String THREADS = ".*(threads.*|thread\\.pool\\.size|replica\\.fetchers)";

@@ -17,8 +17,20 @@ import org.apache.kafka.server.ProcessRole;
 import scala.jdk.javaapi.CollectionConverters;
 
 /**
- * Settings SEED FOLDER: prints random settings of a node, and whether Kafka's KafkaConfig accepts them. README.md has the format.
- * FOLDER has the files of the config providers. No address is looked up or used.
+ * Settings SEED FOLDER: prints random settings of a node, and whether Kafka's KafkaConfig accepts them.
+ * FOLDER has the files of the config providers, and is printed as `@PROVIDED@`. No address is looked up or used.
+ *
+ * A case begins with a line `verdict WORD`, which has Kafka's reason after a refusal. Its other lines are `key=value`.
+ *
+ * <pre>
+ * accepted        KafkaConfig accepts them. `check-start` must say that no setting stops Kafka.
+ * refused         KafkaConfig refuses them. `check-start` must say that a setting does.
+ * refused-later   KafkaConfig accepts them, but a start would refuse a voter's host, a port, or a setting of one listener.
+ *                 `check-start` must say so, too.
+ * </pre>
+ *
+ * The cases have no names of classes and no foreign config providers, because only the class path of the node decides about these.
+ * The keys that begin with `internal.` are only for the tests of Kafka, and are left out, too.
  */
 public final class Settings {
     private static final int COUNT = 2000;

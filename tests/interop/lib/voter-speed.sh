@@ -1,5 +1,9 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # Variables are shared with the other files of ../voter.
 # Sourced by ../voter: the commits a second of three of our voters, and of three of Kafka's Raft clients, in turns.
+#
+# In the leader, each client appends one record of 256 bytes, and waits for its commit. Kafka's side is its TestRaftServer with
+# ../raft-load/RaftLoad.java, after a warm-up. It replicates plain bytes, while our nodes also apply each record to their images.
+# With our voter, the cores are often idle, because all clients wait for the same sync and round trip.
 
 speed_clients=${SPEED_CLIENTS:-64}
 measured_seconds=10

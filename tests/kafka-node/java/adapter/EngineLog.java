@@ -26,7 +26,15 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** Kafka's log on the engine. The engine answers each question about offsets, and each refusal is passed on. */
+/**
+ * Kafka's log on the engine. The engine answers each question about offsets.
+ *
+ * Each error of the engine becomes an exception, except in two cases in which Kafka's own log does not fail either: a snapshot is not
+ * needed because the log has the same or a newer one, or `deleteBeforeSnapshot` gets an unknown snapshot.
+ *
+ * All cases but the unit tests have two more checks. One exception fails the case, even if Kafka catches it. And the header of each new
+ * snapshot must equal the one that Kafka would write, unless that snapshot has already been removed. `OwnSnapshot` explains its time.
+ */
 public class EngineLog implements RaftLog {
     private static final Logger LOG = LoggerFactory.getLogger(EngineLog.class);
 
