@@ -1,4 +1,4 @@
-//! Compares the metadata image with Kafka's and with that of the released commit, and updates its rows of `docs/performance.md`.
+//! Compares the metadata image with Kafka's, and updates its rows of `docs/performance.md`.
 //! `README.md` explains the rows.
 #![forbid(unsafe_code)]
 
@@ -13,7 +13,7 @@ use kraftlog_benches::place::{self, must};
 use kraftlog_benches::{cluster, page, subject};
 use peer::Peer;
 use run::Run;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, ExitCode, Stdio};
 use tables::{Measured, Results};
 
@@ -22,12 +22,6 @@ const PARTITIONS: i32 = 1_000_000;
 const LOG_CHANGES: usize = 100_000;
 /// Runs in which the JVM compiles the code that is used most, and gets the pages of its heap. They do not count.
 const WARM_UP_RUNS: usize = 5;
-
-/// The programs that are compared with this one.
-struct Others {
-    kafka: Peer,
-    released: PathBuf,
-}
 
 fn main() -> ExitCode {
     let arguments = Vec::from_iter(std::env::args().skip(1));
@@ -59,21 +53,20 @@ fn main() -> ExitCode {
 }
 
 fn compare(rounds: usize) -> Option<Results> {
-    let released = output(&Path::new(env!("CARGO_MANIFEST_DIR")).join("released/build"), &[]).into();
-    let others = &mut Others { kafka: Peer::start(KAFKA, &["image".as_ref()]), released };
+    let peer = &mut Peer::start(KAFKA, &["image".as_ref()]);
     Some(Results {
-        mixed: measure(others, Shape::Mixed, PARTITIONS, rounds)?,
-        uniform: measure(others, Shape::Uniform, PARTITIONS, rounds)?,
-        tenfold: measure(others, Shape::Mixed, 10 * PARTITIONS, rounds)?,
-        small: measure(others, Shape::Mixed, 1000, 5 * rounds)?,
-        own_directories: measure(others, Shape::OwnDirectories, PARTITIONS, rounds)?,
-        most_replicas: measure(others, Shape::MostReplicas, 1000, rounds)?,
+        mixed: measure(peer, Shape::Mixed, PARTITIONS, rounds)?,
+        uniform: measure(peer, Shape::Uniform, PARTITIONS, rounds)?,
+        tenfold: measure(peer, Shape::Mixed, 10 * PARTITIONS, rounds)?,
+        small: measure(peer, Shape::Mixed, 1000, 5 * rounds)?,
+        own_directories: measure(peer, Shape::OwnDirectories, PARTITIONS, rounds)?,
+        most_replicas: measure(peer, Shape::MostReplicas, 1000, rounds)?,
         rounds,
     })
 }
 
 /// The sides take turns, so that a change in the speed of the machine affects all of them.
-fn measure(others: &mut Others, shape: Shape, partitions: i32, rounds: usize) -> Option<Measured> {
+fn measure(peer: &mut Peer, shape: Shape, partitions: i32, rounds: usize) -> Option<Measured> {
     eprintln!("{shape:?}, {partitions} partitions");
     let dir = place::fresh(place::beside_program());
     let (file, log) = (checkpoint::write(dir.path(), shape, partitions), dir.path().join("log"));
@@ -83,16 +76,12 @@ fn measure(others: &mut Others, shape: Shape, partitions: i32, rounds: usize) ->
     #[expect(clippy::disallowed_methods, reason = "this file need not survive a power cut")]
     must(std::fs::write(&log, batches), &log);
     let this = must(std::env::current_exe(), &file);
-    let [mut kafka, mut released, mut ours] = [const { Vec::new() }; 3];
+    let (mut kafka, mut ours) = (Vec::new(), Vec::new());
     let warm_up = if has_kafka { WARM_UP_RUNS } else { 1 };
     for _ in 0..warm_up + rounds {
         if has_kafka {
-            kafka.push(Run::parse(
-                &others.kafka.ask(&format!("{}\t{}", file.display(), log.display()))?,
-                partitions,
-            ));
+            kafka.push(Run::parse(&peer.ask(&format!("{}\t{}", file.display(), log.display()))?, partitions));
         }
-        released.push(Run::parse(&output(&others.released, &[&file]), partitions));
         let once = output(&this, &["--once".as_ref(), &file, &log]);
         ours.push(Run::parse(
             &format!("{once} {}", output(&this, &["--decode".as_ref(), &file])),
@@ -102,7 +91,7 @@ fn measure(others: &mut Others, shape: Shape, partitions: i32, rounds: usize) ->
     let median = |runs: Vec<Run>| Run::median(&runs[warm_up..]);
     let (kafka, ours) = (has_kafka.then(|| median(kafka)), median(ours));
     assert!(kafka.as_ref().is_none_or(|kafka| kafka.get("sum") == ours.get("sum")), "the replays differ");
-    Some(Measured { partitions, kafka, released: median(released), ours })
+    Some(Measured { partitions, kafka, ours })
 }
 
 /// The line that a new process prints.

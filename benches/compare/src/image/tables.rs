@@ -8,7 +8,6 @@ use kraftlog_benches::page::Figure;
 pub(crate) struct Measured {
     pub(crate) partitions: i32,
     pub(crate) kafka: Option<Run>,
-    pub(crate) released: Run,
     pub(crate) ours: Run,
 }
 
@@ -47,7 +46,6 @@ impl Results {
         };
         let each = |bytes| format!("{:.1} B", bytes / f64::from(crate::PARTITIONS));
         let (load, decode) = (ours.get("load"), ours.get("decode"));
-        let (write, released_write) = (ours.get("write"), mixed.released.get("write"));
         let rows = [
             with_kafka("checkpoint to image", mixed, "load", time, "10 | 20"),
             with_kafka("the same, uniform input", uniform, "load", time, "- | -"),
@@ -61,13 +59,6 @@ impl Results {
             with_kafka("memory for each partition", mixed, "bytes", each, "80 B | 45 B"),
             with_kafka("the same, uniform input", uniform, "bytes", each, "- | -"),
             with_kafka("a new image after one change", mixed, "change", time, "2 | 5"),
-            row(
-                "image to snapshot records",
-                [write, released_write].map(time),
-                "commit d5ff223",
-                released_write / write,
-                "1.5 | 3",
-            ),
             with_kafka("replay of the failed broker", mixed, "replay", time, "4 | 10"),
         ];
         let growth = |name| tenfold.ours.get(name) / ours.get(name);
@@ -76,12 +67,14 @@ impl Results {
              | what | kraftlog | compared with | its result | ratio | floor | aim |\n\
              | --- | ---: | --- | ---: | ---: | ---: | ---: |\n{}\n\
              During the load, the process needs up to {:.0} MiB. Ten million partitions take {:.1} times the time and {:.1} times the memory; the limit is 13.\n\
-             A change then takes {}.\n\n{}",
+             A change then takes {}.\n\
+             Encoding the image of one million partitions as snapshot records takes {}.\n\n{}",
             rows.concat(),
             ours.get("peak") / f64::from(1 << 20),
             growth("load"),
             growth("bytes"),
             time(tenfold.ours.get("change")),
+            time(ours.get("write")),
             self.other_inputs(),
         )
     }
@@ -92,13 +85,13 @@ impl Results {
             ("one million partitions, a directory for each replica", &self.own_directories),
             ("1,000 partitions with 4,096 replicas each", &self.most_replicas),
         ];
-        let rows = rows.map(|(what, Measured { partitions, released, ours, .. })| {
+        let rows = rows.map(|(what, Measured { partitions, ours, .. })| {
             let (load, each) = (ours.get("load"), ours.get("bytes") / f64::from(*partitions));
-            format!("| {what} | {} | {:.2} | {each:.0} B |\n", time(load), released.get("load") / load)
+            format!("| {what} | {} | {each:.0} B |\n", time(load))
         });
         format!(
-            "| other input | checkpoint to image | speed relative to commit d5ff223 (floor: 1) | memory for each partition |\n\
-             | --- | ---: | ---: | ---: |\n{}",
+            "| other input | checkpoint to image | memory for each partition |\n\
+             | --- | ---: | ---: |\n{}",
             rows.concat()
         )
     }

@@ -4,7 +4,6 @@ mod fjall;
 mod kraftlog;
 mod okaywal;
 mod raft_engine;
-mod raft_log;
 mod redb;
 
 use std::path::Path;
@@ -31,10 +30,9 @@ pub(crate) type Open = fn(&Path) -> Box<dyn Log>;
 pub(crate) const OURS: Open = kraftlog::open;
 
 /// The names of the other crates, and how to open them.
-pub(crate) const RIVALS: [(&str, Open); 5] = [
+pub(crate) const RIVALS: [(&str, Open); 4] = [
     ("raft-engine", raft_engine::open),
     ("okaywal", okaywal::open),
-    ("raft-log", raft_log::open),
     ("fjall", fjall::open),
     ("redb", redb::open),
 ];

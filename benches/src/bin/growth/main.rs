@@ -9,7 +9,6 @@
 
 mod checkpoints;
 mod grid;
-mod listings;
 mod logs;
 mod repairs;
 mod soak;
@@ -27,10 +26,9 @@ const BACKEND: BackendChoice = BackendChoice::Portable;
 /// Measures one part.
 type Measure = fn(&mut Guard, &Path, bool) -> Grid;
 
-const PARTS: [(&str, Measure); 4] = [
+const PARTS: [(&str, Measure); 3] = [
     ("logs", logs::measure),
     ("checkpoints", checkpoints::measure),
-    ("listings", listings::measure),
     ("repairs", repairs::measure),
 ];
 
