@@ -1,5 +1,5 @@
-//! Creates candidates for the seeds of all targets from the fixtures: `cargo run --example seed -- DIR`.
-//! `fuzz/seed` calls it and removes redundant candidates.
+//! Creates candidates for the seeds of all targets from the fixtures. `fuzz/seed` calls it, as
+//! `cargo run --all-features --example seed -- DIR`, and removes redundant candidates.
 
 use kafka_protocol::records::{Compression, Record, RecordBatchEncoder, RecordEncodeOptions, TimestampType};
 use kraftlog::io::sim::Machine;
@@ -106,12 +106,15 @@ fn main() {
 }
 
 fn credentials(seeds: &mut Seeds) {
-    each_file(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../operators/tests/clients/keys"), &mut |path, bytes| {
-        seeds.add(
-            if path.extension().is_some_and(|end| end == "jaas") { "jaas" } else { "key_store" },
-            &bytes,
-        );
-    });
+    each_file(
+        &Path::new(env!("CARGO_MANIFEST_DIR")).join("../operators/tests/clients/keys"),
+        &mut |path, bytes| {
+            seeds.add(
+                if path.extension().is_some_and(|end| end == "jaas") { "jaas" } else { "key_store" },
+                &bytes,
+            );
+        },
+    );
 }
 
 fn each_file(dir: &Path, visit: &mut impl FnMut(&Path, Vec<u8>)) {

@@ -2,12 +2,12 @@
 //! batches, one reads them on two threads, one only checks them, and one reads through a `Disk`.
 #![no_main]
 
-use kraftlog::io::OpenHow;
-use kraftlog::io::sim::Machine;
-use kraftlog::snapshot::{
+use kraftlog_core::snapshot::{
     SnapshotError, SnapshotFault, SnapshotFile, SnapshotSummary, fold_file, inspect, verify, verify_file,
 };
 use kraftlog_fuzz::{checksums, scratch};
+use kraftlog_io::OpenHow;
+use kraftlog_io::sim::Machine;
 use libfuzzer_sys::fuzz_target;
 use std::num::NonZeroUsize;
 use std::os::fd::AsRawFd;
@@ -51,13 +51,13 @@ fn check(bytes: &[u8]) {
     machine.disk().write(here, bytes).expect("the disk is empty");
     let (sender, receiver) = std::sync::mpsc::channel();
     let len = bytes.len() as u64;
-    let lane = move |disk: std::sync::Arc<dyn kraftlog::io::Disk>| {
+    let lane = move |disk: std::sync::Arc<dyn kraftlog_io::Disk>| {
         Box::pin(async move {
             let file = disk.open(here, OpenHow::Read).await.expect("the file exists");
             let complete = verify(&*file, len).await.expect("the disk has no faults");
             let head = inspect(&*disk, here, len).await.expect("the disk has no faults");
             sender.send((complete, head)).expect("the receiver exists");
-        }) as kraftlog::io::LocalFuture<'static, ()>
+        }) as kraftlog_io::LocalFuture<'static, ()>
     };
     machine.rt().spawn_lane("look", Path::new("/"), Box::new(lane)).expect("the machine is running");
     machine.run_until_idle();

@@ -5,6 +5,6 @@ use kraftlog_fuzz::checksums;
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {
-    kraftlog::fuzzing::state(bytes);
-    kraftlog::fuzzing::state(&checksums::state(bytes));
+    kraftlog_core::fuzzing::state(bytes);
+    kraftlog_core::fuzzing::state(&checksums::state(bytes));
 });

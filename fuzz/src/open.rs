@@ -2,13 +2,13 @@
 //! if the log opens, it can be read, appended to, and opened again with every acknowledged record.
 
 use crate::dir::Dir;
-use kraftlog::codecs::batch::Batches;
-use kraftlog::io::BackendReport;
-use kraftlog::io::sim::{FileSystem, Latency, Machine, SimDisk};
-use kraftlog::{
+use kraftlog_codecs::batch::Batches;
+use kraftlog_core::{
     DirError, Epoch, ErrorKind, Isolation, LogConfig, MetadataDir, MetadataLog, Offset, OpenError,
     Preallocation, Role,
 };
+use kraftlog_io::BackendReport;
+use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
 use std::collections::BTreeMap;
 use std::error::Error;
 use std::path::{Path, PathBuf};
@@ -148,7 +148,7 @@ async fn read_all(log: &MetadataLog) {
     }
     let mut replay = log.replay(None);
     while let Ok(replayed) = replay.next().await {
-        if matches!(replayed, kraftlog::Replayed::CaughtUp(_)) {
+        if matches!(replayed, kraftlog_core::Replayed::CaughtUp(_)) {
             break;
         }
     }
