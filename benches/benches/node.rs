@@ -1,4 +1,6 @@
 //! The swap of `meta.properties` and a bootstrap of 100 MB, with each back end and with bare system calls.
+//!
+//! The bare bootstrap only copies the file and syncs once.
 
 use criterion::{Bencher, Criterion, SamplingMode, Throughput, criterion_group, criterion_main};
 use kraftlog_benches::clock::Spent;

@@ -1,4 +1,7 @@
 //! Checks whether the disk had the same speed before and after a measurement, with 200 bare syncs of 4 KiB.
+//!
+//! The *steal* time in `/proc/stat` does not show disturbances better: the wake-ups of a few async tasks alone
+//! raise it to a tenth of the busy time.
 
 use crate::bare::{BareLog, Layout};
 use crate::clock;

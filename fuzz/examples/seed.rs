@@ -1,5 +1,21 @@
 //! Creates candidates for the seeds of all targets from the fixtures. `fuzz/seed` calls it, as
 //! `cargo run --all-features --example seed -- DIR`, and removes redundant candidates.
+//!
+//! These seeds are not from Kafka:
+//!
+//! - `image`: random histories.
+//! - `state`, and some of `open_dir`: only kraftlog writes `kraftlog.state`.
+//! - `survey`, `survey_dir`: small replicas from `src/broker_examples.rs`.
+//! - `jaas`, `key_store`: the files of `operators/tests/clients/keys`.
+//! - `decompress`: Kafka does not compress its metadata log, so it gives no compressed batches.
+//! - Seeds with a ClusterIdRecord: no release of Kafka has that record yet.
+//!
+//! This program does not create these, which are only in `fuzz/seeds`:
+//!
+//! - `archive`: a backup of `single-node-4.4.0/stopped` in each form, and archives of GNU tar with links, long
+//!   names, and a sparse file.
+//! - Two inputs that the fuzzer found: one of `image` with a finished migration from ZooKeeper, and one of a
+//!   survey with control characters in the cluster id.
 
 use kafka_protocol::records::{Compression, Record, RecordBatchEncoder, RecordEncodeOptions, TimestampType};
 use kraftlog::io::sim::Machine;

@@ -1,4 +1,5 @@
 //! The reader of archives: whatever it is given, it creates only files and folders inside its directory.
+//! An archive is encrypted with age, compressed with gzip, or plain.
 #![no_main]
 
 use kraftlog_backup::{Identities, unpack};

@@ -1,4 +1,5 @@
-//! Consecutive batches, and the search for a valid batch after damage.
+//! Consecutive batches, and the search for a valid batch after damage: the iterator ends, positions ascend,
+//! and the search stays within its budget.
 #![no_main]
 
 use kraftlog_codecs::batch::{Batches, find_valid_batch};

@@ -1,4 +1,5 @@
 //! Control records: a decoded record is encoded to bytes that decode to the same record.
+//! Its JSON is UTF-8.
 #![no_main]
 
 use kraftlog_codecs::control::ControlRecord;

@@ -1,4 +1,4 @@
-//! Compressed streams: the output never exceeds the limit.
+//! Compressed streams: the output never exceeds the limit, and is empty after damage.
 #![no_main]
 
 use kraftlog_codecs::compress::{Compression, decompress};

@@ -1,4 +1,8 @@
 //! The metadata image. The input is records, each after one byte with its length.
+//!
+//! Any records give the same image whether they are applied one by one, as one batch, or as a snapshot. A
+//! refused record changes nothing. The snapshot records of an image load to an equal image if, and only if, no
+//! loss is reported.
 #![no_main]
 
 use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};

@@ -1,4 +1,4 @@
-//! The syntax of JAAS.
+//! The syntax of JAAS: a parsed text is written with quotes and comments, and parses to the same result.
 //! That code is private, so the checks are in its crate.
 #![no_main]
 

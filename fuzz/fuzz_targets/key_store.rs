@@ -1,4 +1,5 @@
-//! PEM, PKCS12, JKS, and JCEKS.
+//! PEM, PKCS12, JKS, and JCEKS: an accepted key belongs to its certificate, and no message has a control
+//! character.
 //! That code is private, so the checks are in its crate.
 #![no_main]
 

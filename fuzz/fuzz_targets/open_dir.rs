@@ -1,4 +1,5 @@
 //! A directory with any files: the open of its log ends, and its result is consistent.
+//! `src/open.rs` has the checks.
 #![no_main]
 
 use kraftlog_fuzz::dir::Dir;

@@ -1,4 +1,4 @@
-//! Java properties: a parsed file is written and parsed again with the same result.
+//! Java properties: any bytes are parsed without a panic, and the number of entries is bounded by their length.
 #![no_main]
 
 use kraftlog_codecs::properties::Properties;

@@ -1,4 +1,5 @@
-//! The responses that an observer and a revert decode.
+//! The responses that an observer and a revert decode: extra bytes after a response do not change the
+//! result, and a host name is safe to print.
 //! That code is private, so the checks are in its crate.
 #![no_main]
 

@@ -1,4 +1,6 @@
 //! The report of a broker: what `Survey::from_report` accepts is written and read again, and is fitted.
+//! If the fit refuses, it gives a reason, and each choice that it offers ends that doubt. The records of a
+//! fit can be replayed.
 #![no_main]
 
 use kraftlog::offline::Survey;

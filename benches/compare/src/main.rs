@@ -4,11 +4,29 @@
 //! cargo run --release                             all crates
 //! cargo run --release -- --kafka 4.4.0            also Kafka's own classes
 //! cargo run --release -- --kafka 4.4.0 --page     the rows of docs/performance.md, which it updates
+//! cargo run --release -- --kafka 4.4.0 --missing  those of them that have no valid figure
+//! cargo run --release -- async                    one part
 //! cargo run --release -- --quick redb             a first look at one crate
-//! cargo run --release -- 8x1x64                   one async row
+//! cargo run --release -- 8x1x64                   one async row: tasks x records in an append x bytes in a record
 //! ```
 //!
-//! `README.md` explains the rows.
+//! `README.md` says how the sides differ. Rows that name no back end use `auto`, or that of `KRAFTLOG_IO`.
+//! *CPU* is the CPU time of the process for one operation, and *p99* is the median over the turns. The parts:
+//!
+//! - `async`: records per second. Each client is a task of tokio, and all run on one thread. *Watched*: the
+//!   log has a `Watch`, as the log of a leader with followers has.
+//! - `lanes`: the same, with the log lane as a task of the clients' runtime: `uring` for the ring, and `auto`
+//!   for the helper. *Busy* is beside one process with a busy loop for each processor. The last row has one
+//!   blocking client.
+//! - `blocking`: appends per second. Each client is a thread.
+//! - `swap`: the time until a new `meta.properties` is durable in 1 or 8 directories of one disk.
+//! - `bootstrap`: how fast a zero checkpoint with 775,000 SCRAM users becomes durable in the log, as one
+//!   transaction. In MB of that file per second.
+//! - `snapshot`: records per second. Each record is decoded into its typed form, on one thread.
+//! - `files`: the time to open a log of 256 MiB that was closed cleanly, and to open it and read all batches.
+//!   The files are in the page cache.
+//!
+//! `swap`, `bootstrap`, and `snapshot` need `--kafka`.
 #![forbid(unsafe_code)]
 
 mod blocking;

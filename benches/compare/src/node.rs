@@ -1,4 +1,14 @@
 //! The rows of a new node, on each back end beside Kafka's classes: the swap of `meta.properties`, and a bootstrap.
+//!
+//! A swap is `Node::learn_cluster_id` beside `MetaPropertiesEnsemble.Copier.writeLogDirChanges`. With `auto`
+//! and `uring`, the data directories overlap, and the metadata directory is last. kraftlog starts a thread for
+//! the files, to keep the syncs away from the caller's runtime. That adds about a sixth to the time. With
+//! `uring`, each call also goes to the thread of the ring and back. In a plain C program, neither `fdatasync`
+//! nor `O_DSYNC` makes the swap faster.
+//!
+//! A bootstrap is `MetadataLog::activate` beside `RecordsSnapshotReader`, `BootstrapMetadata`,
+//! `BatchAccumulator`, and `KafkaRaftLog`. kraftlog runs in a new process for each turn, and the peak memory of
+//! that process is printed.
 
 use crate::kafka::Kafka;
 use crate::table::{Table, Unit};

@@ -6,6 +6,20 @@
 //!
 //! It uses plain system calls only. The table in `io/src/file_system.rs` is based on these results. `benches/file-systems` runs it on
 //! several file systems.
+//!
+//! Lower is better. The default layout of the log follows from the results:
+//!
+//! - On ext4 and xfs, appends to blocks that already have zeros are faster. So the log writes zeros before it
+//!   needs the space.
+//! - Some groups get only reserved blocks: those above 512 KiB, those above 64 KiB for which no zeros are
+//!   ready, and all groups on other file systems. btrfs writes each change to a new place, so zeros do not
+//!   help there.
+//!
+//! The log does not use two other methods, and this program does not measure them:
+//!
+//! - Direct writes (`O_DIRECT`) gain little over buffered writes to zeroed blocks. Through io_uring, they may
+//!   restart a virtual machine.
+//! - `FALLOC_FL_WRITE_ZEROES` of Linux 6.17 needs support by the disk.
 
 use kraftlog_benches::bare::{BareLog, Layout};
 use kraftlog_benches::guard::{Guard, MOVED};

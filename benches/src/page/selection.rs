@@ -2,6 +2,8 @@
 //!
 //! A row without a valid figure becomes empty, and the page leaves it out. A later run on the same machine can fill it. So the rows of a
 //! program never mix two machines.
+//!
+//! A run spends at most one minute on repeating rows that are not valid; `members` repeats none.
 
 use super::{Figure, fill, is_row_of, list, machine, read_runs, run_of, text, write};
 use crate::input::CHECKPOINT_MIB_ENV;

@@ -1,4 +1,14 @@
 //! What is measured, written as `VOTERSxOBSERVERSxPARTITIONSxTASKSxRECORDS[,mixed][,look]`.
+//!
+//! Each task sets the leaders of random partitions, and waits for its commit. An observer fetches, stores
+//! nothing, and pauses for 1 ms.
+//!
+//! - `,mixed`: the cluster has topics of many sizes, configs, and ACLs. Of 20 records, 7 set a config, or
+//!   create or remove a topic, its partition, or an ACL.
+//! - `,look`: a task reads a partition in `Leadership::image` before each append.
+//!
+//! Each row runs once for each [`Way`](super::Way). With `default`, the log lanes have threads. With
+//! `tokio-uring`, they are tasks.
 
 use super::Mix;
 use std::fmt;

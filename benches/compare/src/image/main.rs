@@ -1,5 +1,31 @@
 //! Compares the metadata image with Kafka's, and updates its rows of `docs/performance.md`.
-//! `README.md` explains the rows.
+//! `README.md` says how the sides differ.
+//!
+//! ```text
+//! image                       everything, up to nine minutes
+//! image --quick               one run; it only prints
+//! image --once FILE [LOG]     our side alone, for a profiler
+//! ```
+//!
+//! The rows:
+//!
+//! - *Checkpoint to image*: from a file in the page cache to an image that can be read, with checksums.
+//! - *Decoding alone*: `fold_file` reads, checks, and decodes every record of that file, and keeps nothing.
+//! - *A new image after one change*: 100,000 leader changes, each in another topic than the one before. The
+//!   time of kraftlog also includes decoding the record and freeing the old image.
+//! - *Replay of the failed broker*: 100,000 partition changes in batches of up to 10,000, from a file to the
+//!   image after the last one. One broker after another is fenced, returns to the ISRs, and gets its
+//!   partitions back.
+//! - The snapshot records are encoded on one thread, without batches and without a file.
+//!
+//! Where kraftlog spends its time and memory:
+//!
+//! - In a load, a third of the time is in the kernel, mostly for new memory. A quarter is for packing the
+//!   partitions. The last sixth builds the trees of the image, partly on one thread.
+//! - A single change and a replay mostly wait for memory, because the data that they copy is in no cache. A
+//!   replay runs on one thread. It copies most pages of the image, because the failed broker has a replica
+//!   in most of them.
+//! - A partition takes about 20 B. The rest is for topics, configs, and ACLs, and what the allocator keeps.
 #![forbid(unsafe_code)]
 
 mod checkpoint;

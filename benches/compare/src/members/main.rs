@@ -1,6 +1,14 @@
 //! Measures `Leadership::append` in a quorum of `Member`s, and compares some rows with raft-rs.
 //!
-//! `README.md` has the commands, and explains the rows.
+//! ```text
+//! members                                             all rows
+//! members --page                                      its rows of docs/performance.md, which it updates
+//! members --missing                                   those of them that have no valid figure
+//! members --seconds 10 3x0x100000x64x1,mixed,look     one row, with longer turns
+//! ```
+//!
+//! It prints each turn, with the number of snapshots of all voters together. `README.md` says how the sides
+//! differ, and `benches/src/quorum/row.rs` explains the name of a row.
 #![forbid(unsafe_code)]
 
 mod raft_network;

@@ -1,4 +1,10 @@
 //! Logs of different sizes: open, replay, and append.
+//!
+//! - *Append*: the logs of all sizes are open at the same time, and take turns with 16 appends each.
+//! - *Open* reads the indexes, which have about a thousandth of the size of the log. It also reads the first
+//!   and last bytes of each snapshot.
+//! - *Open after a kill*: another process appends up to 32 MiB, and ends without closing the log. Open reads
+//!   these appends twice.
 
 use crate::BACKEND;
 use crate::grid::{Cells, Grid, size, speed, time};

@@ -6,6 +6,10 @@
 //! cargo run --release -p kraftlog-benches --bin growth -- logs         some parts only
 //! cargo run --release -p kraftlog-benches --bin growth -- soak 600     a quorum under full load for 600 s
 //! ```
+//!
+//! The values in a row should stay level, or grow with the number of bytes that the operation must read or
+//! write. *Bytes read* includes reads from the page cache, which has all files. *Memory* is the peak of the
+//! whole process, with the code of the bench.
 
 mod checkpoints;
 mod grid;
@@ -26,11 +30,8 @@ const BACKEND: BackendChoice = BackendChoice::Portable;
 /// Measures one part.
 type Measure = fn(&mut Guard, &Path, bool) -> Grid;
 
-const PARTS: [(&str, Measure); 3] = [
-    ("logs", logs::measure),
-    ("checkpoints", checkpoints::measure),
-    ("repairs", repairs::measure),
-];
+const PARTS: [(&str, Measure); 3] =
+    [("logs", logs::measure), ("checkpoints", checkpoints::measure), ("repairs", repairs::measure)];
 
 fn main() -> ExitCode {
     let words: Vec<String> = std::env::args().skip(1).collect();

@@ -1,4 +1,6 @@
 //! Logs with different numbers of segments, each of which needs a repair: the repair, and its undo.
+//!
+//! Both sync each file that they change. The segments are tiny, so the time depends only on their number.
 
 use crate::BACKEND;
 use crate::grid::Grid;

@@ -3,6 +3,10 @@
 //!
 //! A value is level if its peak in the second half is at most a quarter above that in the first half, plus an
 //! allowance. Steady growth doubles the peak.
+//!
+//! The run also fails if an append fails, or if a voter has not removed a segment of 1 GiB. That takes some
+//! minutes on an idle machine, so a short or disturbed run fails although its space is bounded.
+//! `.ci/long full-load` runs it for ten minutes.
 
 use kraftlog::LogConfig;
 use kraftlog::prelude::*;

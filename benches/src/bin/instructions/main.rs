@@ -9,6 +9,13 @@
 //! Each kind of work runs in a process of its own, under callgrind. It counts instructions of the program, not those of the
 //! kernel, and shows the same CPU to the program on every machine with AVX2. So the counts do not depend on the speed or load
 //! of a machine.
+//!
+//! On a machine that is not x86-64 with AVX2, the check is reported as not run. Another version of Rust or of
+//! the C library (its `memcpy`) may give other counts.
+//!
+//! The counts named *commit and load* are for an only voter with 10,000 partitions. The program also fails if
+//! a record of any type needs more than four times as many instructions beside 100,000 of its kind as beside
+//! 1,000.
 
 mod baseline;
 mod callgrind;

@@ -1,6 +1,19 @@
 //! The rows of appends. Each turn has a new log and no rests, so the zeros that the log writes ahead are counted.
 //!
 //! The log takes the buffer of each batch, so each append begins with a copy. The plain calls make this copy, too.
+//!
+//! Both sides write large appends in pieces of 256 KiB. The plain calls write to a *reserved file*, which
+//! `fallocate` extends in steps of 4 MiB, or to a *growing file*. That one becomes longer with each write, as
+//! in Kafka, so every sync must also write the new length.
+//!
+//! - *After a rest* is the only kind of row with pauses: 40 ms before each append. Such an append takes up to
+//!   four times as long on both sides. The disk and the CPU have to wake up, and the caches contain other data.
+//! - *One tokio task with a watch* is the case of an async leader. The lane writes for the task, so two threads
+//!   wake up for each append. In the other rows with one client, the client writes on its own thread
+//!   (`append_and_wait`).
+//! - *A follower fetches*: a second thread waits for each batch, and reads it before it is durable.
+//! - *64 tasks (plain calls: 1)*: 64 clients wait for their own appends and share syncs. All tasks run on one
+//!   thread. If the clients were threads, every append would also need a wake-up by the scheduler.
 
 use crate::table::{Goal, Table, Unit};
 use kraftlog_benches::bare::{BareLog, Layout};

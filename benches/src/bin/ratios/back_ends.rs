@@ -1,4 +1,10 @@
 //! The rows that compare a back end with the portable one. Both sides run the same code of the engine.
+//!
+//! - *Start* creates eight directories on one disk, and a `meta.properties` in each. *Learn the cluster id*
+//!   replaces these files.
+//! - *Open* and *fetches* use a closed log with segments of 2 MiB and snapshots of 64 KiB. Each fetch reads
+//!   another segment. With `uring`, a fetch of 1024 KiB makes eight calls through the ring.
+//! - For *cold* rows, `fadvise` removes the content of all files from the page cache. Their inodes stay in memory.
 
 use crate::appends::{Client, ROUNDS};
 use crate::rows::QUIET;

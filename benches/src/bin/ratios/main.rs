@@ -8,7 +8,8 @@
 //! cargo run --release -p kraftlog-benches --bin ratios -- --missing    those of them that have no figure yet
 //! ```
 //!
-//! `benches/README.md` explains the rows.
+//! `benches/README.md` explains the method, and the module of each part explains its rows. A back end that is
+//! not available is reported as skipped, with the reason.
 
 mod appends;
 mod back_ends;

@@ -1,4 +1,13 @@
 //! The rows of small files and snapshots: what kraftlog does and what the plain system calls do.
+//!
+//! - *Beside a snapshot* is the p99 of the appends while a snapshot is written. On the side of the plain calls,
+//!   a second thread writes the same number of bytes in pieces of 256 KiB, and syncs each piece.
+//! - *Load* decodes every record of a snapshot into its typed, borrowed form, and reads its fields. The plain
+//!   calls only read the same file from the page cache, in steps of 256 KiB, and always on one thread.
+//! - *Verify a snapshot on the disk* first removes the file from the page cache, on both sides.
+//! - *Write and verify*: kraftlog encodes batches, writes pieces of 256 KiB, reads everything again, and syncs
+//!   the file before the snapshot gets its name. The plain calls sync each piece instead, read the file again,
+//!   and rename it. Nothing is appended meanwhile, because appends slow a snapshot writer down on purpose.
 
 use crate::table::{Goal, Table, Unit};
 use kraftlog_benches::bare::{self, BareLog, Layout};

@@ -1,4 +1,8 @@
 //! The rows with their goals. Each one is printed after its measurement.
+//!
+//! The ratio is the value of kraftlog divided by that of the other side. So lower is better in a row of
+//! durations, and higher is better in a row of rates. The two columns before it are separate medians, so the
+//! ratio is not their quotient. *CPU* is the CPU time of kraftlog, relative to that of the other side.
 
 use kraftlog_benches::clock::{self, Spent};
 use kraftlog_benches::guard::{Guard, MOVED};

@@ -4,6 +4,9 @@
 //! cargo run --release -p kraftlog-benches --bin restore              both
 //! cargo run --release -p kraftlog-benches --bin restore -- fit       one part: survey or fit
 //! ```
+//!
+//! A survey may read at most 1 MiB of a replica, and ten times the replicas may take at most 13 times as long.
+//! The fit must need less than 1 GiB of memory.
 
 mod fit;
 mod survey;
