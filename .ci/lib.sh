@@ -147,7 +147,7 @@ lint_workspace() {
 lint_other_workspace() (
     share_openssl
     CC=$PWD/.ci/preprocess-only CXX=true AR=true RUSTFLAGS="--cfg fuzzing" CARGO_PROFILE_DEV_DEBUG=0 \
-        cargo clippy --locked --manifest-path "$1/Cargo.toml" --target-dir "$TARGET_DIR/lint" --bins -- -D warnings
+        cargo clippy --locked --manifest-path "$1/Cargo.toml" --target-dir "$TARGET_DIR/lint" --all-features --bins --examples -- -D warnings
 )
 
 need_nextest() {
