@@ -1,6 +1,6 @@
 //! A look at a log that is not open: `would_open` against a real open, and the reader against damage whose place is known.
 
-use crate::lost_end::Files;
+use super::lost_end::Files;
 use crate::support::follower::id;
 use crate::support::sim_node::{DIR, in_lane, node_1, part, state, try_open};
 use crate::support::{batch, chain, seeds, voters};

@@ -1,8 +1,8 @@
 //! Snapshots with many batches, sound and damaged, on 1, 2, and 7 threads. The expected result is that of reading one record after the
 //! other.
 
-use crate::embedding::gzip;
-use crate::loader::{commit, topic};
+use super::images::{commit, topic};
+use crate::api::embedding::gzip;
 use crate::support::lead;
 use crate::support::records::{value, version};
 use crate::support::sim_node::{leader, machine, try_open};

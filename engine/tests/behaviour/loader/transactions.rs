@@ -1,6 +1,6 @@
 //! A Kafka controller fails on a transaction that begins exactly at the end of its newest snapshot.
 
-use crate::loader::{commit, topic};
+use super::images::{commit, topic};
 use crate::support::records::{begin, end, version};
 use crate::support::{Place, lead};
 use kraftlog::loader::{LoadError, Loader};

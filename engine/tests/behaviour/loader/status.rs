@@ -1,6 +1,6 @@
 //! What a node asks its loader: has it caught up, has it stopped, and who leads.
 
-use crate::loader::{commit, topic};
+use super::images::{commit, topic};
 use crate::support::lead;
 use crate::support::records::{value, version};
 use futures_util::FutureExt;

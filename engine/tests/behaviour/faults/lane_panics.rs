@@ -1,6 +1,6 @@
 //! After a panic in a lane, the node ran on without that lane, or each call said "the log is closed".
 
-use crate::loader::{WITH_ID, commit, start_node, topic};
+use crate::loader::images::{WITH_ID, commit, start_node, topic};
 use crate::support::records::{cluster_id, value, version};
 use crate::support::snapshots::commit_and_snapshot;
 use crate::support::wrapped::{

@@ -367,7 +367,7 @@ on_every_backend! {
     fn other_static_voters_than_the_recorded_ones_are_refused(place: &Place) {
         let place = place.another();
         let state = place.path().join("__cluster_metadata-0/quorum-state");
-        let recorded = include_bytes!("../../../tests/cases/quorum-state-voters-3.json");
+        let recorded = include_bytes!("../../../../tests/cases/quorum-state-voters-3.json");
         place.write(&state, recorded);
         place.put_segment(0, &[]);
         let with_voters = |ids: &[i32]| {

@@ -72,7 +72,7 @@ fn appends_work_up_to_the_limit_for_files_and_then_find_no_space() {
         return run_on(Way::Uring, fill_a_segment_up_to_the_limit);
     }
 
-    let name = "prepared_space::appends_work_up_to_the_limit_for_files_and_then_find_no_space";
+    let name = "log::prepared_space::appends_work_up_to_the_limit_for_files_and_then_find_no_space";
     let mut child = std::process::Command::new(std::env::current_exe().unwrap());
     let output = child.args(["--exact", name]).env(HAS_OWN_PROCESS, "1").output().unwrap();
     let text = String::from_utf8_lossy(&output.stdout);

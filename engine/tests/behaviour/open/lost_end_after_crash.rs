@@ -1,7 +1,7 @@
 //! A crash can leave files that name offsets after the end of the log. A voter opens these directories, and refuses similar ones that no
 //! crash leaves. The orders of writes are those of Kafka's `UnifiedLog`: `append`, `roll`, `truncateTo`, and `truncateFullyAndStartAt`.
 
-use crate::lost_end::{Files, batches};
+use super::lost_end::{Files, batches};
 use crate::support::follower::follow;
 use crate::support::sim_node::{disks_during, open, state, try_open, used_bytes};
 use crate::support::{append_from_leader, big_batch, voters};

@@ -1,6 +1,6 @@
 //! The loader on a simulated machine: reads that fail, and time that passes.
 
-use crate::loader::{commit, topic};
+use super::images::{commit, topic};
 use crate::support::records::{begin, value, version};
 use crate::support::sim_node::{leader, machine, open};
 use crate::support::voters_batch;

@@ -1,7 +1,7 @@
 //! A leader epoch that changed on disk. No CRC covers it, but the state file and the epoch checkpoint know
 //! it.
 
-use crate::log_state_file::remove_hints;
+use super::state_file::remove_hints;
 use crate::support::{Place, lead};
 use kraftlog::{Epoch, Offset, OpenError};
 use kraftlog_codecs::batch::{BatchHeader, patch_offset_and_epoch};

@@ -1,6 +1,6 @@
 //! Logs that have a snapshot and no record after it.
 
-use crate::lost_end::Files;
+use crate::open::lost_end::Files;
 use crate::support::follower::{follow, id};
 use crate::support::sim_node::{disks_during, part, state, try_open};
 use crate::support::snapshots::commit_and_snapshot;

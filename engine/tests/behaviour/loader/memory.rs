@@ -1,6 +1,6 @@
 //! The memory that a process keeps after it has read a large snapshot several times. Each measurement has a process of its own.
 
-use crate::loader::{commit, topic};
+use super::images::{commit, topic};
 use crate::support::lead;
 use crate::support::records::version;
 use kraftlog::image::Image;
@@ -21,7 +21,7 @@ const ID: SnapshotId = SnapshotId { end_offset: Offset(1), epoch: Epoch(1) };
 const TOPICS: u64 = 50_000;
 const PARTITIONS_PER_TOPIC: i32 = 10;
 
-const TEST: &str = "loader_memory::eight_loads_on_16_threads_leave_little_more_memory_than_on_one";
+const TEST: &str = "loader::memory::eight_loads_on_16_threads_leave_little_more_memory_than_on_one";
 /// Set in a child process: the reader and the number of threads. The log is in its working directory.
 const CHILD: &str = "KRAFTLOG_TEST_LOADS";
 const RESIDENT: &str = "RssAnon:";

@@ -1,7 +1,7 @@
 //! Voters and kraft.version after the newest snapshot was lost, in a log that still has all records.
 //! And the refusal of a log that has not.
 
-use crate::log_state_file::edit_state;
+use crate::open::state_file::edit_state;
 use crate::support::follower::{follow, id};
 use crate::support::{NO_OP, Place, append_from_leader, batch, voters, voters_batch};
 use kraftlog::{ErrorKind, Offset, OpenError, Scanned};

@@ -1,6 +1,6 @@
 //! One test for each row of the table in `engine/core/src/recover/mod.rs`.
 
-use crate::log_state_file::{edit_state, remove_hints};
+use super::state_file::{edit_state, remove_hints};
 use crate::support::{Place, append, batch, big_batch, case, chain, lead};
 use kraftlog::{
     Epoch, ErrorKind, Evidence, Isolation, LogConfig, Offset, OpenError, Preallocation, Role, Scanned,

@@ -1,0 +1,17 @@
+//! An open log on a healthy disk: appends, reads, limits, retention, and close.
+
+mod after_close;
+mod append;
+mod append_and_wait;
+mod close;
+mod groups;
+mod in_flight;
+mod limits;
+mod offset_limits;
+mod prepared_space;
+mod properties;
+mod read;
+mod readable;
+mod removed_files;
+mod retention;
+mod zeros;

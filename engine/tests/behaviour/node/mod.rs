@@ -1,0 +1,7 @@
+//! The start of a node: the identity of its directories, and its cluster id.
+
+mod cluster_id;
+mod cluster_id_record;
+mod new_cluster;
+mod rules;
+mod start;
