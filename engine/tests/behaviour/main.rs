@@ -12,10 +12,8 @@ mod back_ends;
 
 mod api;
 mod careless_caller;
-mod crash_findings;
 mod directory;
 mod faults;
-mod field_faults;
 mod format;
 mod kafka;
 mod leader;
@@ -30,6 +28,5 @@ mod open;
 #[rustfmt::skip]
 mod released_paths;
 mod replication;
-mod reported_faults;
 mod snapshot;
 mod task;

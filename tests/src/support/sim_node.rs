@@ -133,3 +133,8 @@ pub fn disks_during(machine: &Machine, work: impl FnOnce()) -> Vec<SimDisk> {
     machine.disk().clear_hook();
     std::mem::take(&mut *disks.lock().unwrap())
 }
+
+/// What a power cut at this moment can leave, as machines that can be started.
+pub fn crashes(machine: &Machine) -> impl Iterator<Item = Machine> {
+    (0..8).map(|seed| Machine::with_disk(machine.disk().crash(seed), Latency::None, seed))
+}

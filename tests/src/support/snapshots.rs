@@ -1,7 +1,7 @@
 //! Logs with committed records, for the tests of snapshots and replay.
 
 use crate::support::{Place, voters};
-use kraftlog::snapshot::{Head, SnapshotEncoder};
+use kraftlog::snapshot::{Head, SnapshotEncoder, SnapshotWriteError};
 use kraftlog::{Epoch, MetadataLog, Offset, SnapshotId};
 
 /// A record that contains a number: a FeatureLevelRecord for the feature "f" with that level.
@@ -49,4 +49,11 @@ pub async fn commit_and_snapshot(log: &MetadataLog, id: SnapshotId) {
     let mut writer = log.create_snapshot(id).await.unwrap();
     writer.append(&[super::NO_OP; 100]).await.unwrap();
     writer.freeze().await.unwrap();
+}
+
+/// Writes a snapshot with one record.
+pub fn write_snapshot(log: &MetadataLog, id: SnapshotId) -> Result<(), SnapshotWriteError> {
+    let mut writer = log.create_snapshot_blocking(id)?;
+    writer.append_blocking(&[numbered(1)])?;
+    writer.freeze_blocking().map(drop)
 }

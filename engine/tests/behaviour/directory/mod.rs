@@ -8,3 +8,4 @@ mod lock_undeclared;
 mod lost_segment;
 mod other_process;
 mod replaced;
+mod second_open;

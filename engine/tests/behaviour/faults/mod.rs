@@ -2,6 +2,7 @@
 
 mod damage_found;
 mod disk;
+pub(crate) mod failed_writes;
 mod fence;
 mod lane_panics;
 mod shortages;

@@ -1,7 +1,8 @@
 //! How large a batch of a leader and the answer to a read may be.
 
+use crate::open::damaged_segment::fresh;
 use crate::support::follower::id;
-use crate::support::{NO_OP, batch, big_batch, lead};
+use crate::support::{NO_OP, append, batch, big_batch, lead};
 use kraftlog::{AppendError, Epoch, EpochEnd, FetchAnswer, Isolation, LogConfig, Offset};
 
 const MIB: usize = 1 << 20;
@@ -50,5 +51,40 @@ on_every_backend! {
         }
         writer.freeze_blocking().unwrap();
         assert_eq!(log.snapshot_bytes_blocking(id(3, 1), 0, NO_LIMIT).unwrap().bytes.len(), 8 * MIB);
+    }
+
+    fn a_huge_batch_stopped_the_cluster(place: &Place) {
+        let (log, _) = place.open();
+        lead(&log, 1, 1);
+
+        let refused = big_batch(0, 1, 9 << 20);
+        let len = refused.len();
+        let error = log.append_as_leader(Epoch(1), refused).err().unwrap();
+        assert!(
+            matches!(error, AppendError::BatchTooLarge { bytes, bytes_max: 8_388_608, records_max: 10_000, .. }
+                if bytes == len),
+            "{error}"
+        );
+        assert_eq!(log.end_offset(), Offset(1));
+
+        append(&log, 1, 1).durable_blocking().unwrap();
+        assert_eq!(log.end_offset(), Offset(2));
+        let mut exact = (8 << 20) - 61 - 30;
+        let largest = loop {
+            let bytes = big_batch(0, 1, exact);
+            match bytes.len().cmp(&8_388_608) {
+                std::cmp::Ordering::Equal => break bytes,
+                std::cmp::Ordering::Less => exact += 8_388_608 - bytes.len(),
+                std::cmp::Ordering::Greater => exact -= bytes.len() - 8_388_608,
+            }
+        };
+        log.append_as_leader(Epoch(1), largest).unwrap().durable_blocking().unwrap();
+        log.append_as_leader(Epoch(1), batch(0, 1, 10_000)).unwrap().durable_blocking().unwrap();
+        drop(log);
+        fresh(place, &[big_batch(0, 1, 9 << 20), batch(1, 1, 1)].concat());
+        let (log, _) = place.open();
+        assert_eq!(log.end_offset(), Offset(2));
+        let fetched = log.read_blocking(Offset(0), Isolation::Uncommitted, 100).unwrap();
+        assert!(fetched.bytes.len() > 9 << 20);
     }
 }

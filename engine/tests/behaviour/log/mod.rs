@@ -4,6 +4,7 @@ mod after_close;
 mod append;
 mod append_and_wait;
 mod close;
+mod durability;
 mod groups;
 mod in_flight;
 mod limits;

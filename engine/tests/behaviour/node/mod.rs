@@ -2,6 +2,7 @@
 
 mod cluster_id;
 mod cluster_id_record;
+mod first_start;
 mod new_cluster;
 mod rules;
 mod start;

@@ -1,7 +1,7 @@
 //! Opening a log on a disk without free space.
 
 use crate::support::sim_node::{disks_during, machine, part, state, try_open, used_bytes};
-use crate::support::{Place, append_from_leader, batch, big_batch, lead};
+use crate::support::{Place, append_from_leader, batch, big_batch, case, lead};
 use kraftlog::{Epoch, ErrorKind, Isolation, LogConfig, Offset, OpenError, Preallocation, SnapshotId};
 use kraftlog_io::Op;
 use kraftlog_io::sim::{Fault, Latency, Machine};
@@ -116,6 +116,21 @@ on_every_backend! {
         faults.full.store(false, SeqCst);
         assert_eq!(count(&place), 10);
         assert!(!place.exists(&snapshot));
+    }
+
+    // "The disk was full during a start. The node stopped cleanly, and the next start believed the mark of a clean stop."
+    fn a_start_on_a_full_disk_left_a_mark_that_hid_a_torn_write(place: &Place) {
+        let (place, faults) = place.faulty();
+        let torn = &case("fx-log.hex")[..300];
+        place.put_segment(0, torn);
+        place.write(&place.path().join(".kafka_cleanshutdown"), "{\"version\":0,\"brokerEpoch\":1}");
+        faults.full.store(true, SeqCst);
+        // The torn write is removed, but there is no space for index files.
+        let error = place.try_open(LogConfig::default()).err().unwrap();
+        assert!(matches!(error, OpenError::NoSpace { .. }), "{error}");
+        faults.full.store(false, SeqCst);
+        let (log, _) = place.open();
+        assert_eq!((log.end_offset(), place.read_segment(0)), (Offset(4), torn[..284].to_vec()));
     }
 }
 

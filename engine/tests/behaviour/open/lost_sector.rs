@@ -11,6 +11,7 @@ use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
 use std::ops::Range;
 use std::path::Path;
 
+use crate::faults::failed_writes::{machine, open, segment};
 use crate::support::{batch, big_batch};
 
 const DIR: &str = "/node";
@@ -289,4 +290,33 @@ fn zeros_in_records_with_the_right_crc_prove_no_lost_sector() {
     let crc = crc32c(&first[CRC_FROM..]);
     first[CRC_FROM - 4..CRC_FROM].copy_from_slice(&crc.to_be_bytes());
     assert_each_bit_is_refused(&killed_after_a_group(300, first), 300, 8..12);
+}
+
+/// "The power failed, and now the node does not start: it says that its log is corrupt at byte 301 and that a
+/// valid batch follows." A group of three batches was being written, and its first sector was lost. The third
+/// batch was complete all the same: it began three bytes before the end of the lost sector, and a base offset
+/// begins with zeros.
+#[test]
+fn a_lost_sector_in_which_a_complete_batch_begins_is_a_torn_write() {
+    use crate::faults::failed_writes::batch;
+
+    let machine = machine(SimDisk::new(FileSystem::Weak, 1));
+    let (log, _) = open(&machine);
+    machine.block_on(async {
+        log.initialize_leader_epoch(Epoch(1)).await.unwrap();
+        log.append_as_leader(Epoch(1), batch(301)).unwrap().durable().await.unwrap();
+        let group = [batch(104), batch(104), batch(200)];
+        let tickets = group.map(|batch| log.append_as_leader(Epoch(1), batch).unwrap());
+        for ticket in tickets {
+            ticket.durable().await.unwrap();
+        }
+    });
+    let found = machine.disk().fork(1);
+    let mut bytes = found.read(&segment(0)).unwrap();
+    assert_eq!(bytes[509..517], 3_i64.to_be_bytes(), "the last batch begins at byte 509");
+    bytes[301..512].fill(0);
+    found.write(&segment(0), &bytes).unwrap();
+    let (log, report) = open(&self::machine(found));
+    assert_eq!(log.end_offset(), Offset(1), "{report}");
+    assert!(report.torn_tail.is_some(), "{report}");
 }

@@ -1,7 +1,29 @@
 //! Appending what a leader sent.
 
 use crate::support::{append, batch, big_batch, lead};
-use kraftlog::{AppendError, Epoch, EpochEnd, ErrorKind, FollowerAppend, Offset, Validity};
+use kraftlog::{
+    AppendError, Epoch, EpochEnd, ErrorKind, FollowerAppend, LogConfig, MetadataLog, Offset, Validity, Voter,
+    VoterSet,
+};
+use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
+use kraftlog_codecs::control::{ControlRecord, KRaftVersion};
+
+/// A batch with one control record.
+fn control(base: i64, record: &ControlRecord<'_>) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    let mut builder = BatchBuilder::new(&mut bytes, BatchOptions::control(base, 1, 5));
+    builder.append_control(record).unwrap();
+    builder.finish();
+    bytes
+}
+
+fn follow(log: &MetadataLog, batch: Vec<u8>) {
+    log.append_as_follower(Epoch(1), batch).unwrap().ticket().unwrap().durable_blocking().unwrap();
+}
+
+fn voters(log: &MetadataLog) -> Vec<i32> {
+    log.voters().unwrap().voters.iter().map(|voter| voter.id).collect()
+}
 
 on_every_backend! {
     fn a_copy_has_the_same_bytes(place: &Place) {
@@ -69,5 +91,48 @@ on_every_backend! {
         assert!(matches!(error, AppendError::WrongEpoch { led: None, .. }), "{error}");
         lead(&log, 3, 0);
         append(&log, 3, 1).durable_blocking().unwrap();
+    }
+
+    // "After the segment size was lowered, a follower stopped replicating."
+    fn a_follower_stopped_replicating_after_the_segment_size_was_lowered(place: &Place) {
+        let large = |offset| big_batch(offset, 1, 3 << 20);
+        let (log, _) = place.open();
+        follow(&log, large(0));
+        log.close_blocking().unwrap();
+        let mut config = LogConfig::default();
+        config.segment_bytes_max = 1 << 20;
+        let (log, _) = place.open_with(config.clone());
+        for offset in 1..3 {
+            follow(&log, large(offset));
+        }
+        follow(&log, batch(3, 1, 1));
+        assert_eq!(log.metrics().segments_rolled(), 3, "each large batch has a segment of its own");
+        log.close_blocking().unwrap();
+        let (log, _) = place.open_with(config);
+        assert_eq!(log.end_offset(), Offset(4));
+        lead(&log, 2, 1);
+        assert!(log.append_as_leader(Epoch(2), large(0)).is_err(), "the limit is for new batches");
+    }
+
+    // "After we had replaced all lost controllers, a node refused its log": no voter was in both sets.
+    fn a_node_refused_its_log_after_all_voters_had_been_replaced(place: &Place) {
+        let set = |ids: &[i32]| {
+            let voters = ids.iter().map(|id| Voter { id: *id, ..Voter::default() }).collect();
+            ControlRecord::Voters(VoterSet { voters, ..VoterSet::default() })
+        };
+        let version = KRaftVersion { kraft_version: 1, ..KRaftVersion::default() };
+        let (log, _) = place.open();
+        follow(&log, batch(0, 1, 4));
+        follow(&log, control(4, &ControlRecord::KRaftVersion(version)));
+        follow(&log, control(5, &set(&[1, 2, 3])));
+        follow(&log, batch(6, 1, 3));
+        follow(&log, control(9, &set(&[4])));
+        log.close_blocking().unwrap();
+        let (log, _) = place.open();
+        assert_eq!(voters(&log), [4]);
+        log.truncate_to_blocking(Offset(9)).unwrap();
+        assert_eq!(voters(&log), [1, 2, 3]);
+        log.close_blocking().unwrap();
+        assert_eq!(voters(&place.open().0), [1, 2, 3]);
     }
 }

@@ -1,7 +1,6 @@
-//! Faults that the crash exploration in `tests/` found, each as a user would have seen it.
+//! A write, a roll, or a truncation fails. What it leaves must not harm the log after a later restart or power cut.
 
-use crate::support::broker_config;
-use kraftlog::node::{ControllerAnswer, LearnedClusterId, Node, StartOptions};
+use crate::support::sim_node::DIR;
 use kraftlog::{
     AppendError, Epoch, LogConfig, MetadataDir, MetadataLog, Offset, OpenError, OpenReport, Preallocation,
 };
@@ -10,13 +9,11 @@ use kraftlog_io::Op;
 use kraftlog_io::sim::{Errno, Fault, FileSystem, Latency, Machine, SimDisk};
 use std::path::{Path, PathBuf};
 
-const DIR: &str = "/node";
-
-fn segment(base: i64) -> PathBuf {
+pub(crate) fn segment(base: i64) -> PathBuf {
     Path::new(DIR).join(format!("__cluster_metadata-0/{base:020}.log"))
 }
 
-fn machine(disk: SimDisk) -> Machine {
+pub(crate) fn machine(disk: SimDisk) -> Machine {
     disk.make_dir(Path::new(DIR)).unwrap();
     Machine::with_disk(disk, Latency::None, 1)
 }
@@ -28,7 +25,7 @@ fn try_open(machine: &Machine, config: LogConfig) -> Result<(MetadataLog, OpenRe
     })
 }
 
-fn open(machine: &Machine) -> (MetadataLog, OpenReport) {
+pub(crate) fn open(machine: &Machine) -> (MetadataLog, OpenReport) {
     try_open(machine, config()).unwrap_or_else(|error| panic!("{error}"))
 }
 
@@ -40,7 +37,7 @@ fn config() -> LogConfig {
 }
 
 /// A batch of this many bytes with one record.
-fn batch(bytes: usize) -> Vec<u8> {
+pub(crate) fn batch(bytes: usize) -> Vec<u8> {
     let sizes = 4..bytes;
     let batches = sizes.map(|value| {
         let mut batch = Vec::new();
@@ -50,33 +47,6 @@ fn batch(bytes: usize) -> Vec<u8> {
         batch
     });
     batches.into_iter().find(|batch| batch.len() == bytes).expect("there is a record of that size")
-}
-
-/// "The power failed, and now the node does not start: it says that its log is corrupt at byte 301 and that a
-/// valid batch follows." A group of three batches was being written, and its first sector was lost. The third
-/// batch was complete all the same: it began three bytes before the end of the lost sector, and a base offset
-/// begins with zeros.
-#[test]
-fn a_lost_sector_in_which_a_complete_batch_begins_is_a_torn_write() {
-    let machine = machine(SimDisk::new(FileSystem::Weak, 1));
-    let (log, _) = open(&machine);
-    machine.block_on(async {
-        log.initialize_leader_epoch(Epoch(1)).await.unwrap();
-        log.append_as_leader(Epoch(1), batch(301)).unwrap().durable().await.unwrap();
-        let group = [batch(104), batch(104), batch(200)];
-        let tickets = group.map(|batch| log.append_as_leader(Epoch(1), batch).unwrap());
-        for ticket in tickets {
-            ticket.durable().await.unwrap();
-        }
-    });
-    let found = machine.disk().fork(1);
-    let mut bytes = found.read(&segment(0)).unwrap();
-    assert_eq!(bytes[509..517], 3_i64.to_be_bytes(), "the last batch begins at byte 509");
-    bytes[301..512].fill(0);
-    found.write(&segment(0), &bytes).unwrap();
-    let (log, report) = open(&self::machine(found));
-    assert_eq!(log.end_offset(), Offset(1), "{report}");
-    assert!(report.torn_tail.is_some(), "{report}");
 }
 
 /// "My append failed with an I/O error, so I wrote the record to another log. After the next power failure it
@@ -110,68 +80,6 @@ fn a_refused_append_does_not_return_after_a_power_failure() {
     println!("{left_bytes} crashes left bytes of the failed write");
 }
 
-/// "The disk was full for a moment. Then everything worked again, but after a restart the node refuses to
-/// open: both segments contain the same offsets." The segment that could not be created was left, empty, and
-/// the log continued in the old one.
-#[test]
-fn the_next_open_removes_what_a_failed_roll_left() {
-    let machine = machine(SimDisk::new(FileSystem::Weak, 1));
-    let mut config = config();
-    config.segment_bytes_max = 1000;
-    config.preallocation = Preallocation::None;
-    let (log, _) = try_open(&machine, config.clone()).unwrap();
-    machine.block_on(async {
-        log.initialize_leader_epoch(Epoch(1)).await.unwrap();
-        let append = async |len| log.append_as_leader(Epoch(1), batch(len)).unwrap().durable().await;
-        append(700).await.unwrap();
-        machine.disk().on_step(|_, step| {
-            let is_index = step.path.extension().is_some_and(|extension| extension == "timeindex");
-            (step.op == Op::Create && is_index).then_some(Fault::Fails(Errno::NOSPC))
-        });
-        append(700).await.unwrap_err();
-        machine.disk().clear_hook();
-        assert_eq!(machine.disk().read(&segment(1)), None, "an empty segment was left");
-        append(100).await.unwrap();
-        append(700).await.unwrap();
-        log.close().await.unwrap();
-    });
-    // An earlier build left it there.
-    machine.disk().write(&segment(1), b"").unwrap();
-    let (log, report) = try_open(&machine, config).unwrap_or_else(|error| panic!("{error}"));
-    assert_eq!(log.end_offset(), Offset(3), "{report}");
-    assert_eq!(machine.disk().read(&segment(1)), None);
-}
-
-/// "The power failed while a new broker started for the first time. Now it says that one of its directories
-/// has no meta.properties, and that I should format the node, which format refuses." The first start had
-/// written the file of the other directory.
-#[test]
-fn an_interrupted_first_start_is_finished_by_the_next_one() {
-    let machine = machine(SimDisk::new(FileSystem::Weak, 1));
-    let half = "version=2\nnode.id=1\ndirectory.id=FNu1jmuxSF2vc8q95hCkCQ\n";
-    machine.disk().write(Path::new("/srv/data/meta.properties"), half.as_bytes()).unwrap();
-    machine.disk().make_dir(Path::new("/srv/metadata")).unwrap();
-    let start = async || {
-        let config = broker_config("/srv/data", "/srv/metadata");
-        Node::start_with_rt(config, StartOptions::default(), machine.rt(), machine.backend()).await
-    };
-    machine.block_on(async {
-        let node = start().await.unwrap_or_else(|error| panic!("{error}"));
-        let data = node.identity().directory_id(Path::new("/srv/data")).unwrap();
-        assert_eq!(data.to_string(), "FNu1jmuxSF2vc8q95hCkCQ");
-        assert!(node.identity().directory_id(Path::new("/srv/metadata")).is_some());
-        let answer = ControllerAnswer {
-            controller: "h:9093".to_owned(),
-            cluster_id: "Jk01gj4RQRegVl2GLqYuTg".to_owned(),
-        };
-        node.learn_cluster_id(&LearnedClusterId::Answers(vec![answer])).await.unwrap();
-        drop(node);
-        // An empty directory beside others that have a cluster id is a replaced disk, not a first start.
-        machine.disk().remove_file(Path::new("/srv/metadata/meta.properties")).unwrap();
-        assert_eq!(start().await.err().unwrap().name(), "NotFormatted");
-    });
-}
-
 /// "The disk was full for one batch. The next one began a new segment, and after a power failure the node did
 /// not start: corrupt, and valid batches follow." The bytes of the failed write were truncated, but not
 /// durably, and were there again before the new segment.
@@ -202,6 +110,38 @@ fn bytes_of_a_failed_write_do_not_return_before_a_new_segment() {
             assert_eq!(log.end_offset(), Offset(2), "{preallocation:?}, seed {seed}: {report}");
         }
     }
+}
+
+/// "The disk was full for a moment. Then everything worked again, but after a restart the node refuses to
+/// open: both segments contain the same offsets." The segment that could not be created was left, empty, and
+/// the log continued in the old one.
+#[test]
+fn the_next_open_removes_what_a_failed_roll_left() {
+    let machine = machine(SimDisk::new(FileSystem::Weak, 1));
+    let mut config = config();
+    config.segment_bytes_max = 1000;
+    config.preallocation = Preallocation::None;
+    let (log, _) = try_open(&machine, config.clone()).unwrap();
+    machine.block_on(async {
+        log.initialize_leader_epoch(Epoch(1)).await.unwrap();
+        let append = async |len| log.append_as_leader(Epoch(1), batch(len)).unwrap().durable().await;
+        append(700).await.unwrap();
+        machine.disk().on_step(|_, step| {
+            let is_index = step.path.extension().is_some_and(|extension| extension == "timeindex");
+            (step.op == Op::Create && is_index).then_some(Fault::Fails(Errno::NOSPC))
+        });
+        append(700).await.unwrap_err();
+        machine.disk().clear_hook();
+        assert_eq!(machine.disk().read(&segment(1)), None, "an empty segment was left");
+        append(100).await.unwrap();
+        append(700).await.unwrap();
+        log.close().await.unwrap();
+    });
+    // An earlier build left it there.
+    machine.disk().write(&segment(1), b"").unwrap();
+    let (log, report) = try_open(&machine, config).unwrap_or_else(|error| panic!("{error}"));
+    assert_eq!(log.end_offset(), Offset(3), "{report}");
+    assert_eq!(machine.disk().read(&segment(1)), None);
 }
 
 /// "A sync failed, so I restarted the node, and it ran for weeks. Then the power failed, and now it says that
@@ -238,32 +178,5 @@ fn the_next_open_repeats_a_truncation_whose_sync_failed() {
         let found = self::machine(again.disk().crash(seed));
         let (log, report) = try_open(&found, config.clone()).unwrap_or_else(|error| panic!("{error}"));
         assert_eq!(log.end_offset(), Offset(2), "seed {seed}: {report}");
-    }
-}
-
-/// "The node was killed in its first second. It was started again and acknowledged a batch. Then the power
-/// failed, and its directory is gone." The first process had created the directory and not synced its name.
-/// The second one did not sync it either.
-#[test]
-fn a_partition_directory_that_a_killed_node_created_is_durable_before_the_first_acknowledgement() {
-    let first = machine(SimDisk::new(FileSystem::Weak, 1));
-    let (tell, killed) = std::sync::mpsc::channel();
-    first.disk().on_step(move |disk, step| {
-        if step.op == Op::SyncDir && step.path == Path::new(DIR) {
-            let _ = tell.send(disk.fork(2));
-        }
-        None
-    });
-    drop(open(&first));
-    first.disk().clear_hook();
-    let second = Machine::with_disk(killed.recv().unwrap(), Latency::None, 2);
-    let (log, _) = open(&second);
-    second.block_on(async {
-        log.initialize_leader_epoch(Epoch(1)).await.unwrap();
-        log.append_as_leader(Epoch(1), batch(100)).unwrap().durable().await.unwrap();
-    });
-    for seed in 0..50 {
-        let (log, _) = open(&Machine::with_disk(second.disk().crash(seed), Latency::None, 3));
-        assert_eq!(log.end_offset(), Offset(1), "seed {seed}: an acknowledged batch is gone");
     }
 }
