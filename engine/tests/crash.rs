@@ -7,6 +7,7 @@
 use kraftlog_tests::crash::exhaustive::{self, Bounds, Scenario};
 use kraftlog_tests::crash::identity::{self, STORIES};
 use kraftlog_tests::crash::{Tally, Violation, cluster_id, faults, quorum, random};
+use kraftlog_tests::seeds::first_seed;
 
 fn sample<T>(cases: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
     let is_all = std::env::var("KRAFTLOG_CRASHES").is_ok_and(|value| value == "all");
@@ -63,9 +64,8 @@ fn a_member_that_upgrades_or_learns_its_cluster_id_has_the_old_state_or_the_new_
 
 #[test]
 fn random_histories_keep_what_was_acknowledged() {
-    let seed = std::env::var("KRAFTLOG_SEED").ok().and_then(|text| text.parse().ok());
-    let seed = seed.unwrap_or_else(|| u64::from(std::process::id()));
-    println!("seed {seed} (set KRAFTLOG_SEED to repeat it)");
+    let seed = first_seed(u64::from(std::process::id()));
+    println!("SEEDS={seed}");
     let mut tally = Tally::default();
     let violation = sample(0..20).find_map(|history| random::history(seed, history, &mut tally));
     expect_none("random histories", &tally, violation);

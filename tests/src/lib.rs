@@ -7,6 +7,7 @@ pub mod fit;
 pub mod fixtures;
 pub mod image;
 pub mod leader;
+pub mod seeds;
 pub mod support;
 pub mod without_uring;
 

@@ -8,7 +8,7 @@
 //! syncs and ext4's, not the disk's obedience; what weaker file systems may do, with single sectors lost,
 //! is for the simulated disk.
 //!
-//! `KRAFTLOG_CUTS=100` cuts more often, `KRAFTLOG_SEED` repeats a run's choices.
+//! `KRAFTLOG_CUTS=100` cuts more often, `SEEDS=<number>` repeats a run's choices.
 
 #![allow(clippy::disallowed_methods, reason = "the test makes and moves images of file systems")]
 
@@ -61,7 +61,7 @@ fn make_disk(place: &Path, disk: &Path, options: &str) -> Result<(), NotRun> {
 
 fn cut_again_and_again(way: Way, options: &str, cuts: u64) -> Result<(), NotRun> {
     let seed = seed();
-    let what = format!("{way:?} on ext4 {options}, seed {seed}");
+    let what = format!("{way:?} on ext4 {options}, SEEDS={seed}");
     println!("{what}: {cuts} power cuts");
     let mut random = fastrand::Rng::with_seed(seed);
     let place = tempfile::tempdir().expect("a temporary directory");

@@ -7,7 +7,7 @@
 //! a killed process, so this proves the order of acknowledgements, not that of the syncs; for those see
 //! `power_cut_image.rs` and the simulated disk.
 //!
-//! `KRAFTLOG_KILLS=200` kills more often, `KRAFTLOG_SEED` repeats a run's choices.
+//! `KRAFTLOG_KILLS=200` kills more often, `SEEDS=<number>` repeats a run's choices.
 
 mod support;
 
@@ -58,7 +58,7 @@ fn live(node: &mut Node, random: &mut fastrand::Rng, acknowledged: &mut Acknowle
 fn kill_again_and_again(way: Way) {
     let kills = number("KRAFTLOG_KILLS").unwrap_or(KILLS_DEFAULT);
     let seed = seed();
-    println!("{way:?}: {kills} kills, seed {seed}");
+    println!("{way:?}: {kills} kills, SEEDS={seed}");
     let mut random = fastrand::Rng::with_seed(seed);
     let mut killed_while: BTreeMap<String, u64> = BTreeMap::new();
     let (mut appends, mut checkpoints, mut recovered) = (0, 0, 0);
@@ -77,16 +77,16 @@ fn kill_again_and_again(way: Way) {
             let was = node.kill(&mut acknowledged);
             *killed_while.entry(was).or_default() += 1;
             if kill == last || random.u32(0..3) > 0 {
-                let context = format!("seed {seed}, kill {kill}");
+                let context = format!("SEEDS={seed}, kill {kill}");
                 let report = acknowledged.check(dir.path(), way, &context);
                 recovered += u64::from(report.rewritten_bytes > 0 || report.torn_tail.is_some());
             }
         }
         appends += acknowledged.appends();
         checkpoints += acknowledged.checkpoints();
-        assert!(acknowledged.vote() > 0, "no vote was ever heard; seed {seed}, kill {kill}");
+        assert!(acknowledged.vote() > 0, "no vote was ever heard; SEEDS={seed}, kill {kill}");
     }
-    assert!(appends > 10, "only {appends} appends were acknowledged; seed {seed}");
+    assert!(appends > 10, "only {appends} appends were acknowledged; SEEDS={seed}");
     let moments: Vec<String> = killed_while.iter().map(|(was, times)| format!("{was} {times}")).collect();
     println!("{way:?}: killed while (last word) {}; {recovered} opens had to mend", moments.join(", "));
     println!("{way:?}: {appends} appends and {checkpoints} checkpoints acknowledged, all there");

@@ -5,11 +5,12 @@ use kraftlog_codecs::control::{ControlRecord, LeaderChange, LeaderVoters};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use std::collections::BTreeMap;
-use std::ops::Range;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::Duration;
+
+pub(crate) use kraftlog_tests::seeds::seeds as wanted_seeds;
 
 pub(crate) const ID: &str = "Jk01gj4RQRegVl2GLqYuTg";
 pub(crate) const OTHER_ID: &str = "UxKV8_q9Td6gUtqlso_yHw";
@@ -269,13 +270,4 @@ pub(crate) fn ending_signals() -> Vec<Signal> {
 pub(crate) fn left_overs(parent: &Path) -> Vec<PathBuf> {
     let paths = std::fs::read_dir(parent).unwrap().map(|entry| entry.unwrap().path());
     paths.filter(|path| path.file_name().unwrap().to_str().unwrap().starts_with("kraftlog.tmp-")).collect()
-}
-
-/// `quick` are those of a run without `SEEDS`.
-pub(crate) fn wanted_seeds(quick: Range<u64>) -> Range<u64> {
-    let Ok(text) = std::env::var("SEEDS") else { return quick };
-    let number = |text: &str| text.parse::<u64>().expect("SEEDS is a number, or a range such as 0..100");
-
-    text.split_once("..")
-        .map_or_else(|| number(&text)..number(&text) + 1, |(start, end)| number(start)..number(end))
 }

@@ -4,6 +4,7 @@ use super::case::Case;
 use super::judge;
 use super::operator::Comparison;
 use super::restart::{self, Limit};
+use crate::seeds::seeds;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -27,21 +28,15 @@ struct Tally {
     limits: BTreeMap<Limit, (usize, u64)>,
 }
 
-fn seeds() -> Range<u64> {
-    let Ok(text) = std::env::var("SEEDS") else { return QUICK_SEEDS };
-    let number = |text: &str| text.parse::<u64>().expect("SEEDS is a number, or a range such as 0..100");
-    text.split_once("..")
-        .map_or_else(|| number(&text)..number(&text) + 1, |(start, end)| number(start)..number(end))
-}
-
 #[test]
 fn the_fit_keeps_every_acknowledged_record_that_a_disk_has_or_refuses() {
+    let seeds = seeds(QUICK_SEEDS);
     let [mut plain, mut with_power_loss, mut restored] = <[Tally; 3]>::default();
     // By rule: the seeds, and the shortest description.
     let mut failures = BTreeMap::<(bool, String), (Vec<u64>, String)>::new();
-    for seed in seeds() {
+    for seed in seeds.clone() {
         let case = std::panic::catch_unwind(|| Case::new(seed)).unwrap_or_else(|_| panic!("SEEDS={seed}"));
-        if seeds().count() == 1 {
+        if seeds.clone().count() == 1 {
             println!("{case}");
         }
         let (mut limits, was_restored) = (BTreeSet::new(), case.history.was_restored);
@@ -66,8 +61,7 @@ fn the_fit_keeps_every_acknowledged_record_that_a_disk_has_or_refuses() {
         limits.into_iter().for_each(|one| tally.limits.entry(one).or_insert((0, seed)).0 += 1);
     }
     println!(
-        "seeds {:?}\nplain: {plain:?}\nafter a power loss: {with_power_loss:?}\nafter a restore: {restored:?}",
-        seeds()
+        "seeds {seeds:?}\nplain: {plain:?}\nafter a power loss: {with_power_loss:?}\nafter a restore: {restored:?}"
     );
     for (seeds, shortest) in failures.values() {
         println!("\n{} histories, such as {:?}\n{shortest}", seeds.len(), &seeds[..seeds.len().min(8)]);

@@ -1,15 +1,19 @@
-//! Random histories: Kafka's stored results, and properties. `KRAFTLOG_IMAGE_SEED` is the first seed of the properties.
+//! Random histories: Kafka's stored results, and properties. The variable `SEEDS` changes only the seeds of the properties.
 
 use super::digest::{self, SEEDS};
 use super::history::History;
+use crate::seeds::seeds;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::metadata::{ClusterIdRecord, RECORD_TYPES};
 use kraftlog_image::{Change, Difference, Image, Replayer, SnapshotLoader};
 use std::collections::BTreeSet;
+use std::ops::Range;
+
+/// They follow the seeds for which the results of Kafka are stored.
+const DEFAULT_SEEDS: Range<u64> = SEEDS.end..SEEDS.end + 50;
 
 fn histories() -> impl Iterator<Item = (u64, History)> {
-    let first = std::env::var("KRAFTLOG_IMAGE_SEED").map_or(SEEDS.end, |seed| seed.parse().unwrap());
-    (first..first + 50).map(|seed| (seed, History::new(seed)))
+    seeds(DEFAULT_SEEDS).map(|seed| (seed, History::new(seed)))
 }
 
 fn loses_nothing(image: &Image) -> bool {
@@ -42,13 +46,13 @@ fn a_snapshot_loads_to_an_equal_image_and_the_log_continues_from_it() {
             let mut loader = SnapshotLoader::new(image.provenance().end_offset, 1);
             image.snapshot_records().unwrap().for_each(|record| loader.apply_record(&record).unwrap());
             let mut replayer = Replayer::new(loader.finish().unwrap());
-            assert_eq!(replayer.image() == image, loses_nothing(image), "seed {seed}");
+            assert_eq!(replayer.image() == image, loses_nothing(image), "SEEDS={seed}");
             if loses_nothing(image) {
                 history
                     .batches
                     .iter()
                     .for_each(|bytes| replayer.apply_batch(&Batch::check(bytes).unwrap()).unwrap());
-                assert_eq!(Some(replayer.image()), images.last(), "seed {seed}");
+                assert_eq!(Some(replayer.image()), images.last(), "SEEDS={seed}");
             }
         }
     }
@@ -60,21 +64,15 @@ fn there_is_one_difference_for_each_snapshot_record_that_differs() {
     let images =
         histories().flat_map(|(seed, history)| history.images().into_iter().map(move |image| (seed, image)));
     let images = Vec::from_iter(images.filter(|(_, image)| loses_nothing(image)));
-    assert!(images.len() > 1000, "{}", images.len());
-    for ((_, before), (seed, after)) in images.iter().zip(&images[1..]) {
+    let histories = seeds(DEFAULT_SEEDS).count();
+    assert!(histories < DEFAULT_SEEDS.count() || images.len() > 1000, "{}", images.len());
+    for ((first, before), (last, after)) in images.iter().zip(images.iter().skip(1)) {
+        let repeat = format!("SEEDS={first}..{}", last + 1);
         let [old, new] = [before, after].map(|image| BTreeSet::from_iter(image.snapshot_records().unwrap()));
         let changes = Vec::from_iter(before.differences(after).map(sides));
-        assert_eq!(
-            changes.iter().flat_map(|change| change.before).count(),
-            (&old - &new).len(),
-            "seed {seed}"
-        );
-        assert_eq!(
-            changes.iter().flat_map(|change| change.after).count(),
-            (&new - &old).len(),
-            "seed {seed}"
-        );
-        assert_eq!(before == after, changes.is_empty(), "seed {seed}");
+        assert_eq!(changes.iter().flat_map(|change| change.before).count(), (&old - &new).len(), "{repeat}");
+        assert_eq!(changes.iter().flat_map(|change| change.after).count(), (&new - &old).len(), "{repeat}");
+        assert_eq!(before == after, changes.is_empty(), "{repeat}");
     }
 }
 

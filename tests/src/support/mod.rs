@@ -18,6 +18,7 @@ mod way;
 pub mod wrapped;
 
 pub use crate::fixtures::root as fixtures;
+pub use crate::seeds::{each_seed, seeds};
 pub use batches::{
     NO_OP, append, append_from_leader, batch, batch_at, big_batch, case, lead, voters, voters_batch,
 };
@@ -27,7 +28,6 @@ pub use way::Way;
 use kraftlog::node::NodeConfig;
 use kraftlog_codecs::properties::Properties;
 use kraftlog_io::sim::Latency;
-use std::ops::Range;
 
 /// A broker whose directories need not be formatted.
 pub fn broker_config(log_dirs: &str, metadata_log_dir: &str) -> NodeConfig {
@@ -57,33 +57,16 @@ pub fn run_on(way: Way, test: fn(&Place)) {
 pub fn run_on_sim(test: fn(&Place)) {
     let seed = seed();
     for latency in [Latency::None, Latency::Between(1, 200)] {
-        println!("KRAFTLOG_SEED={seed}, latency {latency:?}");
+        println!("SEEDS={seed}, latency {latency:?}");
         let place = Place::simulated(seed, latency);
         test(&place);
         place.run_until_idle();
     }
 }
 
-fn number_in(variable: &str) -> Option<u64> {
-    std::env::var(variable).ok()?.parse().ok()
-}
-
-/// `KRAFTLOG_FIRST_SEED` is added to each seed that `KRAFTLOG_SEED` does not name.
-fn first_seed() -> u64 {
-    number_in("KRAFTLOG_FIRST_SEED").unwrap_or(0)
-}
-
-/// The seed of everything that chance decides in a test, from `KRAFTLOG_SEED`.
+/// The seed of a test that has no default seed of its own.
 pub fn seed() -> u64 {
-    number_in("KRAFTLOG_SEED").unwrap_or(first_seed() + 20_261_201)
-}
-
-/// The seeds that a test of random operations tries: `count`, or `KRAFTLOG_SEEDS`; only one if there is a `KRAFTLOG_SEED`.
-pub fn seeds(count: u64) -> Range<u64> {
-    match number_in("KRAFTLOG_SEED") {
-        Some(seed) => seed..seed + 1,
-        None => first_seed()..first_seed() + number_in("KRAFTLOG_SEEDS").unwrap_or(count),
-    }
+    crate::seeds::first_seed(20_261_201)
 }
 
 /// An error with its causes.

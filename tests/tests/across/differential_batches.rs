@@ -1,13 +1,14 @@
 //! Compares our batch codec with that of the crate `kafka-protocol`, which shares no code with it. Both
 //! read the same records from valid batches, and both write the same bytes for KRaft batches.
 //!
-//! A run prints its seed. `KRAFTLOG_SEED=<number>` repeats it, `PROPTEST_CASES` sets the number of cases.
+//! A run prints its seed. `SEEDS=<number>` repeats it, `PROPTEST_CASES` sets the number of cases.
 
 use kraftlog_codecs::batch::Batches;
 use kraftlog_tests::differential::{
     Header, Input, InputRecord, kraft_input, read_by_them, read_by_us, written_by_us,
 };
 use kraftlog_tests::fixtures;
+use kraftlog_tests::seeds::first_seed;
 use proptest::collection::{btree_map, vec};
 use proptest::option;
 use proptest::prelude::*;
@@ -16,10 +17,8 @@ use std::hash::{BuildHasher as _, RandomState};
 
 /// A runner whose cases depend only on the printed seed.
 fn runner() -> TestRunner {
-    let seed = std::env::var("KRAFTLOG_SEED")
-        .map(|text| text.parse().expect("KRAFTLOG_SEED is a number"))
-        .unwrap_or_else(|_| RandomState::new().hash_one("seed"));
-    println!("KRAFTLOG_SEED={seed}");
+    let seed = first_seed(RandomState::new().hash_one("seed"));
+    println!("SEEDS={seed}");
     let mut bytes = [0; 32];
     bytes[..8].copy_from_slice(&seed.to_be_bytes());
     let config = Config { failure_persistence: None, ..Config::default() };

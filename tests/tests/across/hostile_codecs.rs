@@ -1,7 +1,7 @@
 //! Random and damaged bytes for every decoder: they return errors and use little memory. Iterators over
 //! records and their decoders allocate nothing.
 //!
-//! A run prints its seed. `KRAFTLOG_SEED=<number>` repeats it, `PROPTEST_CASES` sets the number of cases.
+//! A run prints its seed. `SEEDS=<number>` repeats it, `PROPTEST_CASES` sets the number of cases.
 
 use allocation_counter::{AllocationInfo, measure};
 use kraftlog_codecs::batch::{Batch, BatchHeader, Batches, CRC_FROM, Found, HEADER_BYTES, find_valid_batch};
@@ -17,6 +17,7 @@ use kraftlog_codecs::partition_metadata::PartitionMetadata;
 use kraftlog_codecs::properties::Properties;
 use kraftlog_codecs::quorum::QuorumState;
 use kraftlog_tests::fixtures;
+use kraftlog_tests::seeds::first_seed;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestCaseError, TestRng, TestRunner};
 use std::hash::{BuildHasher as _, RandomState};
@@ -30,10 +31,8 @@ const CASES: u32 = 4096;
 
 /// A runner whose cases depend only on the printed seed.
 fn runner() -> TestRunner {
-    let seed = std::env::var("KRAFTLOG_SEED")
-        .map(|text| text.parse().expect("KRAFTLOG_SEED is a number"))
-        .unwrap_or_else(|_| RandomState::new().hash_one("seed"));
-    println!("KRAFTLOG_SEED={seed}");
+    let seed = first_seed(RandomState::new().hash_one("seed"));
+    println!("SEEDS={seed}");
     let mut bytes = [0; 32];
     bytes[..8].copy_from_slice(&seed.to_be_bytes());
     // The printed seed is sufficient to repeat a failure, so no regression file is needed.

@@ -53,7 +53,7 @@ pub(crate) fn number(name: &str) -> Option<u64> {
     Some(text.parse().unwrap_or_else(|error| panic!("{name} is `{text}`: {error}")))
 }
 
-/// The seed of `KRAFTLOG_SEED`, or a new one. The caller prints it.
+/// The first seed of `SEEDS`, or a new one. The caller prints it.
 pub(crate) fn seed() -> u64 {
-    number("KRAFTLOG_SEED").unwrap_or_else(|| fastrand::u64(1..1 << 32))
+    kraftlog_tests::seeds::first_seed(fastrand::u64(1..1 << 32))
 }

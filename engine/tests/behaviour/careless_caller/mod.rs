@@ -13,8 +13,8 @@
 //! also keeps the rules that the documentation leaves to it; a comment at the call names each. The `_blocking` twins are not called,
 //! because a task of a simulated machine cannot block.
 //!
-//! `KRAFTLOG_SEEDS=N` tries N seeds, from `KRAFTLOG_FIRST_SEED` on. A failure prints its steps and its seed; `KRAFTLOG_SEED=S` tries
-//! only this one. `.ci/long mistakes-caller` shows that planted mistakes are found.
+//! `SEEDS=0..1000` tries more seeds. A failure prints its steps and its seed.
+//! `.ci/long mistakes-caller` shows that planted mistakes are found.
 
 mod actions;
 mod audit;
@@ -51,7 +51,7 @@ fn try_seeds(seeds: Range<u64>, run: impl Fn(u64, &Trace)) -> Trace {
             let text = panic.downcast_ref::<String>().map(String::as_str);
             let why = text.or(panic.downcast_ref::<&str>().copied()).unwrap_or("a panic");
             println!("{}", steps.join("\n"));
-            panic!("violation: KRAFTLOG_SEED={seed}: {why}");
+            panic!("violation: SEEDS={seed}: {why}");
         }
     }
     trace
@@ -59,7 +59,7 @@ fn try_seeds(seeds: Range<u64>, run: impl Fn(u64, &Trace)) -> Trace {
 
 #[test]
 fn a_careless_caller_loses_nothing() {
-    let seeds = support::seeds(DEFAULT_SEEDS);
+    let seeds = support::seeds(0..DEFAULT_SEEDS);
     let trace = try_seeds(seeds.clone(), run::run);
 
     // A few other seeds may miss a rare outcome.
@@ -70,6 +70,6 @@ fn a_careless_caller_loses_nothing() {
 
 in_both_tasks! {
     fn a_careless_task_loses_nothing(way: Way) {
-        try_seeds(support::seeds(3), |seed, trace| in_task::run(way, seed, trace));
+        try_seeds(support::seeds(0..3), |seed, trace| in_task::run(way, seed, trace));
     }
 }

@@ -190,7 +190,7 @@ fn one_round(place: &Place, seed: u64) -> Outcome {
     is_fenced |= log.close_blocking().is_err() && !is_killed;
 
     found.make_dir(found.path());
-    let context = format!("KRAFTLOG_SEED={seed}: {deed:?} {}, killed: {is_killed}", target.display());
+    let context = format!("SEEDS={seed}: {deed:?} {}, killed: {is_killed}", target.display());
     let log = match found.try_open(config) {
         Ok((log, _)) => log,
         Err(refused) => {
@@ -212,8 +212,9 @@ fn one_round(place: &Place, seed: u64) -> Outcome {
 }
 
 fn no_loss_is_silent(place: &Place) {
-    let (seeds, mut outcomes) = (seeds(60), BTreeMap::new());
+    let (seeds, mut outcomes) = (seeds(0..60), BTreeMap::new());
     for seed in seeds.clone() {
+        println!("SEEDS={seed}");
         *outcomes.entry(one_round(&place.another(), seed)).or_insert(0) += 1;
     }
 

@@ -1,7 +1,7 @@
 //! The lane waits for the clients that it has just answered, and only while that pays. All times are simulated.
 
 use crate::support::sim_node::{DIR, Work, leader, machine, open, part, state, together, try_open};
-use crate::support::{big_batch, seeds};
+use crate::support::{big_batch, each_seed};
 use kraftlog::{AppendError, Epoch, LogConfig, MetadataDir, MetadataLog, Offset, Ticket};
 use kraftlog_io::sim::{Latency, Machine};
 use kraftlog_io::{BoxFuture, DirId, HeldLock, IoError, LaneFn, LockError, Op, Rt};
@@ -194,7 +194,7 @@ fn appends_that_arrive_at_random_are_hardly_ever_delayed() {
         (20.0, 1024, 1500),
     ];
 
-    for seed in seeds(7) {
+    for seed in each_seed(0..7) {
         let (mean_gap_us, batches_max, bytes_max) = loads[seed as usize % loads.len()];
         let machine = machine(DISK);
         machine.block_on(async {

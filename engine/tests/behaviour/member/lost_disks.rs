@@ -1,7 +1,7 @@
 //! Random histories in which voters lose their disks. No message is late.
 
 use super::nodes::*;
-use crate::support::{Place, seeds};
+use crate::support::{Place, each_seed, seeds};
 use futures_util::FutureExt;
 use kraftlog::io::sim::Latency;
 use kraftlog::prelude::*;
@@ -9,8 +9,8 @@ use kraftlog::quorum::QuorumError;
 
 #[test]
 fn no_leader_lacks_a_committed_record_while_voters_lose_their_disks() {
-    let elections: usize = seeds(12).map(lose_disks).sum();
-    assert!(elections >= seeds(12).count() / 2, "only {elections} elections");
+    let elections: usize = each_seed(0..12).map(lose_disks).sum();
+    assert!(elections >= seeds(0..12).count() / 2, "only {elections} elections");
 }
 
 /// Random commits, fetches, restarts, and elections. Any follower can lose its disk at any time. Returns the number of elections.
@@ -57,8 +57,8 @@ fn lose_disks(seed: u64) -> usize {
 
 #[test]
 fn no_deposed_leader_commits_while_voters_lose_their_disks() {
-    let meetings: usize = seeds(12).map(pause_leaders).sum();
-    assert!(meetings >= seeds(12).count() / 2, "only {meetings} new voters have met a deposed leader");
+    let meetings: usize = each_seed(0..12).map(pause_leaders).sum();
+    assert!(meetings >= seeds(0..12).count() / 2, "only {meetings} new voters have met a deposed leader");
 }
 
 /// Nobody tells a leader of its successor. Returns how often a new voter has fetched from a deposed leader.
@@ -105,8 +105,8 @@ fn pause_leaders(seed: u64) -> usize {
 
 #[test]
 fn all_voters_elect_a_leader_with_each_commit_unless_a_majority_has_lost_its_records() {
-    let elections: usize = seeds(24).map(lose_several).sum();
-    assert!(elections >= seeds(24).count() / 2, "only {elections} elections");
+    let elections: usize = each_seed(0..24).map(lose_several).sum();
+    assert!(elections >= seeds(0..24).count() / 2, "only {elections} elections");
 }
 
 /// A bare majority commits. Then any voters lose their votes or disks, and each one campaigns. Returns the

@@ -2,7 +2,7 @@
 
 use super::nodes::*;
 use super::running::{Delay, Running};
-use crate::support::{Place, seeds};
+use crate::support::{Place, each_seed};
 use futures_util::FutureExt;
 use kraftlog::io::sim::Latency;
 use kraftlog::quorum::QuorumError;
@@ -15,7 +15,7 @@ const SLOW_SEGMENTS: Delay = Delay { name: ".log", ..SLOW };
 
 #[test]
 fn a_leader_whose_disk_hangs_or_is_slow_says_so_and_is_replaced() {
-    for seed in seeds(6) {
+    for seed in each_seed(0..6) {
         let quorum = Running::new(seed, 3);
         quorum.run(async {
             let slow = quorum.commit_within(10).await;
@@ -55,7 +55,7 @@ fn an_only_voter_stays_and_shows_the_age_of_its_write() {
 
 #[test]
 fn a_quorum_whose_disks_are_all_slow_commits_and_replaces_a_leader_quickly_again_afterwards() {
-    for seed in seeds(12) {
+    for seed in each_seed(0..12) {
         let quorum = Running::new(seed, [3, 5, 2][seed as usize % 3]);
         let delay_all = |delay| (0..quorum.nodes.len()).for_each(|at| quorum.delay(at, delay));
         quorum.run(async {
@@ -82,7 +82,7 @@ fn a_quorum_whose_disks_are_all_slow_commits_and_replaces_a_leader_quickly_again
 
 #[test]
 fn a_quorum_that_needs_a_slow_voter_commits() {
-    for seed in seeds(4) {
+    for seed in each_seed(0..4) {
         let quorum = Running::new(seed, 3);
         quorum.run(async {
             let leader = quorum.commit_within(10).await;

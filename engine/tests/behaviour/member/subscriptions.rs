@@ -2,7 +2,7 @@
 
 use super::nodes::*;
 use crate::support::records::{abort, begin, end, value};
-use crate::support::{Place, seeds};
+use crate::support::{Place, each_seed};
 use futures_util::FutureExt;
 use kraftlog::prelude::*;
 use kraftlog_io::sim::Latency;
@@ -132,7 +132,7 @@ on_every_backend! {
 /// Kafka puts markers anywhere in its batches.
 #[test]
 fn each_first_offset_gives_what_takes_effect_from_there_on() {
-    for seed in seeds(10) {
+    for seed in each_seed(0..10) {
         let (place, mut rng) = (Place::simulated(seed, Latency::None), fastrand::Rng::with_seed(seed));
         let one = voter(&place, 1, 1);
         let leadership = place.run(lead(&one, &[]));
@@ -161,10 +161,10 @@ fn each_first_offset_gives_what_takes_effect_from_there_on() {
             let (found, complete) = place.run(read(&mut one.subscribe(from), end));
             let expected = effects.iter().filter(|(at, _)| *at >= from).map(|(_, name)| name.clone());
 
-            assert_eq!(found, Vec::from_iter(expected), "KRAFTLOG_SEED={seed}, from {from}");
+            assert_eq!(found, Vec::from_iter(expected), "SEEDS={seed}, from {from}");
             assert!(
                 !complete.iter().any(|end| inside.iter().any(|range| range.contains(end))),
-                "KRAFTLOG_SEED={seed}"
+                "SEEDS={seed}"
             );
         }
     }

@@ -1,7 +1,6 @@
 //! Random operations on a log and on a plain list of batches, which must agree after each operation and each restart.
 //!
-//! `KRAFTLOG_SEEDS=N` tries N sequences instead of 40. A failure prints the seed and the shortest sequence that was found;
-//! `KRAFTLOG_SEED=S` tries only this one.
+//! `SEEDS=0..200` tries 200 sequences instead of 40. A failure prints the seed and the shortest sequence that was found.
 
 mod node;
 mod operation;
@@ -78,12 +77,12 @@ fn try_seed(seed: u64, place: impl Fn() -> Place) -> BTreeSet<String> {
         len /= 2;
     }
     let operations: Vec<String> = operations.iter().map(|operation| format!("{operation:?}")).collect();
-    panic!("KRAFTLOG_SEED={seed}: {why}; the operations are\n{}", operations.join("\n"));
+    panic!("SEEDS={seed}: {why}; the operations are\n{}", operations.join("\n"));
 }
 
 /// The seeds of one back end: this many of every 200.
 fn seeds(share: u64) -> Range<u64> {
-    let all = support::seeds(40);
+    let all = support::seeds(0..40);
     // A single seed stays one.
     all.start..all.start + ((all.end - all.start) * share).div_ceil(200)
 }

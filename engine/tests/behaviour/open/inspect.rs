@@ -3,7 +3,7 @@
 use super::lost_end::Files;
 use crate::support::follower::id;
 use crate::support::sim_node::{DIR, in_lane, node_1, part, state, try_open};
-use crate::support::{batch, chain, seeds, voters};
+use crate::support::{batch, chain, each_seed, seeds, voters};
 use fastrand::Rng;
 use kraftlog::inspect::{
     DAMAGED_PLACES_MAX, DamagedPlace, FoundSegment, LogFiles, OpenPlan, OpenRefusal, ReadOptions,
@@ -88,7 +88,7 @@ fn sound(offsets: Range<i64>) -> Vec<u8> {
 
 #[test]
 fn the_reader_finds_each_sound_batch_and_each_damaged_place() {
-    for seed in seeds(200) {
+    for seed in each_seed(0..200) {
         let rng = &mut Rng::with_seed(seed);
         let (mut files, mut truth) = (Files::new(), Vec::new());
         for base in [0, 10, 20] {
@@ -98,13 +98,13 @@ fn the_reader_finds_each_sound_batch_and_each_damaged_place() {
         }
 
         let (seen, read) = read(&files);
-        assert_eq!(seen, truth, "KRAFTLOG_SEED={seed}");
+        assert_eq!(seen, truth, "SEEDS={seed}");
         assert_eq!(
             read.undamaged_from.is_none(),
             matches!(truth.last(), Some(Seen::Damage { .. })),
-            "KRAFTLOG_SEED={seed}"
+            "SEEDS={seed}"
         );
-        assert_eq!(read.tail, None, "KRAFTLOG_SEED={seed}");
+        assert_eq!(read.tail, None, "SEEDS={seed}");
     }
 }
 
@@ -166,7 +166,7 @@ fn random_node(rng: &mut Rng) -> (Files, LogConfig) {
 fn an_open_does_what_would_open_has_said() {
     let mut outcomes = HashSet::new();
 
-    for seed in seeds(400) {
+    for seed in each_seed(0..400) {
         let (files, config) = random_node(&mut Rng::with_seed(seed));
         let predicted = predict(&files, config.clone());
         let opened = files.0.block_on(try_open(&files.0, config));
@@ -179,11 +179,11 @@ fn an_open_does_what_would_open_has_said() {
         assert_eq!(
             predicted.map_err(|refusal| refusal.to_string()),
             opened.map_err(|error| error.to_string()),
-            "KRAFTLOG_SEED={seed}"
+            "SEEDS={seed}"
         );
     }
     assert!(
-        outcomes.len() >= 9 || seeds(400).count() < 400,
+        outcomes.len() >= 9 || seeds(0..400).count() < 400,
         "the cases have only {} kinds of result",
         outcomes.len()
     );

@@ -2,7 +2,7 @@
 //! some moments the power fails. No node loses a record that it has called committed, and each leader can give its log to
 //! the other nodes.
 //!
-//! `KRAFTLOG_SEEDS=N` tries N seeds; `KRAFTLOG_SEED=S` only this one.
+//! `SEEDS=0..100` tries more seeds.
 
 use crate::support::sim_node::{Work, state, together, try_open_in};
 use crate::support::{NO_OP, batch, chain, seeds};
@@ -241,9 +241,9 @@ fn try_seed(seed: u64) {
 
 #[test]
 fn committed_records_survive_late_answers_restarts_and_power_cuts() {
-    for seed in seeds(5) {
+    for seed in seeds(0..5) {
         if let Err(panic) = catch_unwind(|| try_seed(seed)) {
-            panic!("KRAFTLOG_SEED={seed}: {:?}", panic.downcast_ref::<String>());
+            panic!("SEEDS={seed}: {:?}", panic.downcast_ref::<String>());
         }
     }
 }

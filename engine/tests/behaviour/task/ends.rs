@@ -1,6 +1,6 @@
 //! A log whose lane is a task, when its executor ends, is never idle, or is used in a wrong way. `io/tests/callers_ring.rs` has the buffers.
 
-use crate::support::{Place, Way, append, batch, big_batch, broker_config, chain, seeds};
+use crate::support::{Place, Way, append, batch, big_batch, broker_config, chain, each_seed};
 use futures_util::FutureExt;
 use kraftlog::node::{Node, StartOptions};
 use kraftlog::{AppendError, Epoch, Isolation, LogConfig, MetadataDir, MetadataLog, Offset};
@@ -107,20 +107,20 @@ fn end_during_appends(way: Way, seed: u64) -> bool {
         );
     }
     place.run(place.rt.sleep(Duration::from_millis(10)));
-    assert!(files == place.everything(), "a write has landed after the unlock; KRAFTLOG_SEED={seed}");
+    assert!(files == place.everything(), "a write has landed after the unlock; SEEDS={seed}");
 
     let (log, _) = MetadataLog::open_blocking(lock, LogConfig::default()).unwrap();
-    assert!(log.end_offset().0 >= acknowledged as i64, "KRAFTLOG_SEED={seed}");
+    assert!(log.end_offset().0 >= acknowledged as i64, "SEEDS={seed}");
     for offset in 0..log.end_offset().0 {
         let read = log.read_blocking(Offset(offset), Isolation::Uncommitted, 1).unwrap();
-        assert!(read.bytes == big_batch(offset, 1, bytes), "offset {offset}; KRAFTLOG_SEED={seed}");
+        assert!(read.bytes == big_batch(offset, 1, bytes), "offset {offset}; SEEDS={seed}");
     }
     acknowledged < tickets.len()
 }
 
 in_both_tasks! {
     fn each_ticket_gets_an_answer_when_the_executor_is_dropped_or_panics(way: Way) {
-        let fenced = seeds(20).filter(|seed| end_during_appends(way, *seed)).count();
+        let fenced = each_seed(0..20).filter(|seed| end_during_appends(way, *seed)).count();
         assert!(way == Way::TaskUring || fenced == 0, "a helper loses no result");
         assert!(way == Way::TaskHelper || fenced > 0 || (0..1000).any(|seed| end_during_appends(way, seed)), "no end has met a write");
     }

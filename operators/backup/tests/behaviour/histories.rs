@@ -1,10 +1,11 @@
 //! Lines have every offset of one history, and nothing of another one.
 
-use crate::support::{Folder, Node, seeds};
+use crate::support::{Folder, Node};
 use kraftlog_core::codecs::metadata::RemoveTopicRecord;
 use kraftlog_core::codecs::uuid::Uuid;
 use kraftlog_core::{Offset, RetentionHold};
 use kraftlog_tests::fixtures::capture;
+use kraftlog_tests::seeds::each_seed;
 use kraftlog_tools::offline::Point;
 
 /// Appends, snapshots, cleaning, and elections that replace records of a backup.
@@ -31,8 +32,7 @@ fn play(node: &mut Node, folder: &Folder, random: &mut fastrand::Rng) {
 
 #[test]
 fn a_line_has_the_state_at_each_offset_and_time_and_another_history_gets_another_line() {
-    for seed in seeds(0..8) {
-        println!("seed {seed}");
+    for seed in each_seed(0..8) {
         let (mut node, folder, mut random) =
             (Node::formatted(seed), Folder::new(), fastrand::Rng::with_seed(seed));
         play(&mut node, &folder, &mut random);

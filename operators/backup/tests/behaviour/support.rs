@@ -12,7 +12,6 @@ use kraftlog_core::{
 };
 use kraftlog_tools::offline::{Point, state_at};
 use std::collections::BTreeSet;
-use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::channel;
 use tempfile::TempDir;
@@ -212,11 +211,4 @@ pub(crate) fn store_on(disk: &SimDisk) -> Store {
     machine.rt().spawn_lane("store", Path::new("/"), lane).unwrap();
     machine.run_until_idle();
     Store::on_disk(of_lane.recv().unwrap(), Path::new(SIMULATED_STORE))
-}
-
-/// `SEEDS=0..1000` runs others.
-pub(crate) fn seeds(default: Range<u64>) -> Range<u64> {
-    let Ok(range) = std::env::var("SEEDS") else { return default };
-    let (first, end) = range.split_once("..").unwrap();
-    first.parse().unwrap()..end.parse().unwrap()
 }

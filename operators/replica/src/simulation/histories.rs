@@ -5,6 +5,7 @@ use super::world::{Answer, Asked, World, check};
 use crate::error::ControllerFault;
 use crate::wire::{Request, Response};
 use kraftlog_core::{ErrorKind, FetchAnswer};
+use kraftlog_tests::seeds::{each_seed, seeds};
 use std::ops::Range;
 use std::time::Duration;
 
@@ -61,17 +62,12 @@ impl Faults {
     }
 }
 
-fn seeds() -> Range<u64> {
-    let Ok(text) = std::env::var("SEEDS") else { return 0..20 };
-    let (first, end) = text.split_once("..").expect("SEEDS=FIRST..END");
-    first.parse().unwrap()..end.parse().unwrap()
-}
+const DEFAULT_SEEDS: Range<u64> = 0..20;
 
 #[test]
 fn the_copy_equals_the_quorum_and_no_fetch_is_above_the_durable_end() {
     let mut seen = [0; 3];
-    for seed in seeds() {
-        println!("SEEDS={seed}..{}", seed + 1);
+    for seed in each_seed(DEFAULT_SEEDS) {
         let mut faults =
             Faults { rng: fastrand::Rng::with_seed(seed), old_leader: None, cut_off: None, divergences: 0 };
         let mut world = World::new(seed);
@@ -97,5 +93,5 @@ fn the_copy_equals_the_quorum_and_no_fetch_is_above_the_durable_end() {
         ];
     }
     println!("divergences, transfers, full disks: {seen:?}");
-    assert!(seeds().count() < 10 || !seen.contains(&0));
+    assert!(seeds(DEFAULT_SEEDS).count() < 10 || !seen.contains(&0));
 }

@@ -1,6 +1,6 @@
 //! One changed bit in a segment or snapshot of a real Kafka: `verify` names the file, and `repair` gets Kafka's bytes from a copy.
 //!
-//! `KRAFTLOG_BITS=all` changes every bit in turn. `KRAFTLOG_SEED` chooses another sample.
+//! `KRAFTLOG_BITS=all` changes every bit in turn. `SEEDS=2` chooses another sample.
 
 use super::operator::{self, Command, node_files, process, target};
 use super::stories::{COPY, edit, sound_disk};
@@ -62,8 +62,8 @@ fn bits(disk: &SimDisk) -> Vec<Bit> {
     if std::env::var("KRAFTLOG_BITS").is_ok_and(|value| value == "all") {
         return all;
     }
-    let seed = std::env::var("KRAFTLOG_SEED").ok().and_then(|text| text.parse().ok()).unwrap_or(1);
-    println!("seed {seed} (set KRAFTLOG_SEED for another one)");
+    let seed = crate::seeds::first_seed(1);
+    println!("SEEDS={seed}");
     let mut rng = fastrand::Rng::with_seed(seed);
     [all, uncovered, at_borders].into_iter().flat_map(|bits| rng.choose_multiple(bits, SAMPLE / 3)).collect()
 }

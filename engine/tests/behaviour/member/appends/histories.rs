@@ -1,6 +1,6 @@
 //! Random histories of three members: valid and refused appends, transactions, kept images, and new leaders.
 //!
-//! `KRAFTLOG_SEEDS=N` tries N seeds; `KRAFTLOG_SEED=S` only this one.
+//! `SEEDS=0..400` tries more seeds.
 
 use super::model::{bad_record, duplicates, valid_records};
 use super::records::{Record, decode, encode};
@@ -64,9 +64,9 @@ struct Append {
 
 #[test]
 fn the_leader_the_loaders_and_the_files_agree_after_any_appends() {
-    let (seeds, mut reached) = (seeds(DEFAULT_SEEDS), BTreeSet::new());
+    let (seeds, mut reached) = (seeds(0..DEFAULT_SEEDS), BTreeSet::new());
     for seed in seeds.clone() {
-        println!("KRAFTLOG_SEED={seed}");
+        println!("SEEDS={seed}");
         let place = Place::simulated(seed, Latency::Between(1, 20));
         History::new(&place, seed, &mut reached).run(seed % 3 > 0);
     }

@@ -2,7 +2,7 @@
 
 use super::Running;
 use crate::member::nodes::*;
-use crate::support::seeds;
+use crate::support::each_seed;
 use futures_util::future::{join, join_all, join3, select};
 use kraftlog::node::Timers;
 use kraftlog::prelude::*;
@@ -28,7 +28,7 @@ fn an_idle_quorum_keeps_its_leader_with_two_fetches_a_second() {
 
 #[test]
 fn a_silent_leader_is_replaced_after_the_fetch_timeout_and_steps_down() {
-    for seed in seeds(6) {
+    for seed in each_seed(0..6) {
         let quorum = Running::new(seed, 3);
         quorum.run(async {
             let (old, leadership) = quorum.settled().await;
@@ -49,7 +49,7 @@ fn a_silent_leader_is_replaced_after_the_fetch_timeout_and_steps_down() {
 
 #[test]
 fn a_leader_that_stops_commits_its_last_append_and_has_a_successor_at_once() {
-    for seed in seeds(6) {
+    for seed in each_seed(0..6) {
         let quorum = Running::new(seed, [3, 5][seed as usize % 2]);
         let (stopping, last) = (Cell::new(None), Cell::new(None));
         let live = async |at: usize| {
@@ -97,7 +97,7 @@ fn a_stop_directly_after_a_resignation_still_tells_the_successors() {
 
 #[test]
 fn after_a_resignation_by_the_program_the_loop_tells_the_successors_in_their_order() {
-    for seed in seeds(4) {
+    for seed in each_seed(0..4) {
         let quorum = Running::new(seed, 3);
         quorum.run(async {
             let (old, leadership) = quorum.settled().await;

@@ -2,7 +2,7 @@
 
 use super::{Delay, Running};
 use crate::member::nodes::*;
-use crate::support::seeds;
+use crate::support::each_seed;
 use futures_util::future::join;
 use kraftlog::codecs::metadata::{ArrayBuf, ControllerFeature, RegisterControllerRecord};
 use kraftlog::format::QuorumArgument;
@@ -54,7 +54,7 @@ pub(super) fn grown(seed: u64, voters: i32) -> Running {
 
 #[test]
 fn a_static_quorum_is_upgraded_once_grows_and_starts_again_with_either_configuration() {
-    for seed in seeds(4) {
+    for seed in each_seed(0..4) {
         let mut quorum = grown(seed, [1, 3][seed as usize % 2]);
         let expected = Vec::from_iter(quorum.nodes.iter().map(Member::key));
 

@@ -4,7 +4,7 @@ use super::growth::grown;
 use super::{Delay, Running};
 use crate::member::events::warnings_of;
 use crate::member::nodes::*;
-use crate::support::seeds;
+use crate::support::each_seed;
 use futures_util::future::{join_all, select};
 use kraftlog::EpochEnd;
 use kraftlog::prelude::*;
@@ -46,7 +46,7 @@ fn a_leader_steps_down_three_seconds_after_the_last_fetch_of_a_majority() {
 
 #[test]
 fn a_vote_request_that_fails_is_repeated_within_its_round() {
-    for seed in seeds(4) {
+    for seed in each_seed(0..4) {
         let quorum = Running::new(seed, 3);
         quorum.run(async {
             drop(quorum.settled().await);

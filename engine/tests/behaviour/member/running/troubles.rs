@@ -2,7 +2,7 @@
 
 use super::{Delay, Running};
 use crate::member::nodes::*;
-use crate::support::seeds;
+use crate::support::each_seed;
 use futures_util::FutureExt;
 use futures_util::future::join;
 use kraftlog::codecs::metadata::{ConfigRecord, RemoveTopicRecord};
@@ -59,7 +59,7 @@ fn a_new_voter_with_a_slow_disk_is_heard_during_its_writes_and_catches_up_under_
 /// The slow follower denies the first pre-vote of the only node that can win.
 #[test]
 fn a_lost_campaign_costs_one_election_timeout_although_the_old_leader_is_silent() {
-    for seed in seeds(6) {
+    for seed in each_seed(0..6) {
         let quorum = Running::new(seed, 3);
         quorum.run(async {
             let (old, leadership) = quorum.settled().await;

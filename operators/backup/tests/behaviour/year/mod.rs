@@ -3,13 +3,13 @@
 mod checks;
 mod world;
 
-use crate::support::seeds;
+use kraftlog_tests::seeds::each_seed;
 use world::{DAY_MS, World};
 
 /// Every tenth seed has a store so large that its writers do not list it for each backup.
 #[test]
 fn for_a_year_a_store_keeps_each_recent_point_tells_of_each_doubt_and_stays_small() {
-    for seed in seeds(0..1) {
+    for seed in each_seed(0..1) {
         let step_ms = if seed % 10 == 9 { DAY_MS / 12 } else { DAY_MS };
         let mut world = World::new(seed, step_ms);
 
