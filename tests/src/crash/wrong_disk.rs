@@ -7,8 +7,8 @@
 //! disk unchanged.
 
 use super::mistakes::{Covers, Mistake, Wrong};
-use crate::support::wrapped::{Appended, Layer, Step, Written, append_in_steps, with_layer, wrap_lanes};
-use bytes::{Bytes, BytesMut};
+use crate::support::wrapped::{Layer, Step, with_layer, wrap_lanes};
+use bytes::BytesMut;
 use kraftlog_io::disk::parent;
 use kraftlog_io::error::Result;
 use kraftlog_io::{Allocate, Disk, File, Op, OpenHow, Rt};
@@ -91,15 +91,8 @@ impl Layer for WrongDisk {
         done
     }
 
-    async fn append_and_sync(
-        &self,
-        disk: &dyn Disk,
-        file: &Arc<dyn File>,
-        position: u64,
-        bufs: &[Bytes],
-        written: Written<'_>,
-    ) -> Appended {
-        append_in_steps(self, disk, file, position, bufs, written).await
+    fn splits_appends(&self) -> bool {
+        true
     }
 }
 

@@ -22,14 +22,24 @@ pub type Written<'a> = Option<Box<dyn FnOnce() + Send + 'a>>;
 pub type Appended = std::result::Result<(), AppendSyncError>;
 
 /// What a test puts between a lane and its disk. Each method gets the inner disk or file.
+///
+/// A layer that only delays or fails calls needs only [`Layer::before`].
 pub trait Layer: Send + Sync + 'static {
+    /// The default methods call this before they call the inner disk. An error fails that call.
+    fn before(&self, _op: Op, _path: &Path) -> impl Future<Output = Result<()>> + Send {
+        async { Ok(()) }
+    }
+
     fn open(
         &self,
         disk: &dyn Disk,
         path: &Path,
         how: OpenHow,
     ) -> impl Future<Output = Result<Arc<dyn File>>> + Send {
-        async move { disk.open(path, how).await }
+        async move {
+            self.before(Op::Open, path).await?;
+            disk.open(path, how).await
+        }
     }
 
     fn read_at(
@@ -39,11 +49,18 @@ pub trait Layer: Send + Sync + 'static {
         len: usize,
         buf: BytesMut,
     ) -> impl Future<Output = Result<BytesMut>> + Send {
-        async move { file.read_at(position, len, buf).await }
+        async move {
+            self.before(Op::Read, file.path()).await?;
+            file.read_at(position, len, buf).await
+        }
     }
 
     fn take(&self, disk: &dyn Disk, step: Step) -> impl Future<Output = Result<()>> + Send {
-        async move { step.take(disk).await }
+        async move {
+            let (op, path) = step.subject();
+            self.before(op, path).await?;
+            step.take(disk).await
+        }
     }
 
     /// The inner file is not asked, because it does not know the faults of the layer.
@@ -51,15 +68,26 @@ pub trait Layer: Send + Sync + 'static {
         false
     }
 
+    /// Whether an append is a write and a sync, each of which goes through [`Layer::take`]. If not, it is one call of the inner file.
+    fn splits_appends(&self) -> bool {
+        false
+    }
+
     fn append_and_sync(
         &self,
-        _disk: &dyn Disk,
+        disk: &dyn Disk,
         file: &Arc<dyn File>,
         position: u64,
         bufs: &[Bytes],
         written: Written<'_>,
     ) -> impl Future<Output = Appended> + Send {
-        async move { file.append_and_sync(position, bufs, written).await }
+        async move {
+            if self.splits_appends() {
+                return append_in_steps(self, disk, file, position, bufs, written).await;
+            }
+            self.before(Op::Write, file.path()).await.map_err(AppendSyncError::Write)?;
+            file.append_and_sync(position, bufs, written).await
+        }
     }
 }
 
@@ -116,7 +144,7 @@ impl Step {
 
 /// An append as a write and a sync, each of which goes through the layer.
 pub async fn append_in_steps(
-    layer: &impl Layer,
+    layer: &(impl Layer + ?Sized),
     disk: &dyn Disk,
     file: &Arc<dyn File>,
     position: u64,

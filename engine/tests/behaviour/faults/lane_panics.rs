@@ -3,11 +3,8 @@
 use crate::loader::images::{WITH_ID, commit, start_node, topic};
 use crate::support::records::{cluster_id, value, version};
 use crate::support::snapshots::commit_and_snapshot;
-use crate::support::wrapped::{
-    Appended, INJECTED_PANIC, Layer, Step, Written, inject_panic, with_layer, wrap_lanes,
-};
+use crate::support::wrapped::{INJECTED_PANIC, Layer, inject_panic, with_layer, wrap_lanes};
 use crate::support::{NO_OP, Place, lead};
-use bytes::{Bytes, BytesMut};
 use futures_util::future::join;
 use kraftlog::loader::Loader;
 use kraftlog::{
@@ -15,7 +12,7 @@ use kraftlog::{
 };
 use kraftlog_codecs::metadata::RemoveTopicRecord;
 use kraftlog_io::sim::Latency;
-use kraftlog_io::{Disk, File, IoError, Op, OpenHow};
+use kraftlog_io::{IoError, Op};
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -27,44 +24,10 @@ const SNAPSHOT: SnapshotId = SnapshotId { end_offset: Offset(2), epoch: Epoch(1)
 #[derive(Default)]
 struct Bug(OnceLock<fn()>);
 
-impl Bug {
-    fn strike(&self) {
-        self.0.get().inspect(|panic| panic());
-    }
-}
-
 impl Layer for Bug {
-    async fn open(&self, disk: &dyn Disk, path: &Path, how: OpenHow) -> Result<Arc<dyn File>, IoError> {
-        self.strike();
-        disk.open(path, how).await
-    }
-
-    async fn read_at(
-        &self,
-        file: &dyn File,
-        at: u64,
-        len: usize,
-        buf: BytesMut,
-    ) -> Result<BytesMut, IoError> {
-        self.strike();
-        file.read_at(at, len, buf).await
-    }
-
-    async fn take(&self, disk: &dyn Disk, step: Step) -> Result<(), IoError> {
-        self.strike();
-        step.take(disk).await
-    }
-
-    async fn append_and_sync(
-        &self,
-        _: &dyn Disk,
-        file: &Arc<dyn File>,
-        at: u64,
-        bufs: &[Bytes],
-        written: Written<'_>,
-    ) -> Appended {
-        self.strike();
-        file.append_and_sync(at, bufs, written).await
+    async fn before(&self, _: Op, _: &Path) -> Result<(), IoError> {
+        self.0.get().inspect(|panic| panic());
+        Ok(())
     }
 }
 

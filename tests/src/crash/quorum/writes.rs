@@ -3,10 +3,10 @@
 use super::disk_fault::DiskFault;
 use super::records::{self, Decoded};
 use crate::support::wrapped::{Appended, Layer, Step, Written, append_in_steps};
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use kraftlog_codecs::batch::Batches;
 use kraftlog_io::error::Result;
-use kraftlog_io::{Disk, File, Op, OpenHow};
+use kraftlog_io::{Disk, File, Op};
 use parking_lot::Mutex;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
@@ -37,12 +37,6 @@ impl Writes {
         batches.map(|batch| records::decode(&batch)).collect()
     }
 
-    async fn suffer(&self, op: Op) {
-        if let Some(fault) = self.fault.get() {
-            fault.before(op).await;
-        }
-    }
-
     fn note(&self, file: &dyn File, bufs: &[Bytes]) {
         if file.path().extension().is_some_and(|extension| extension == "log") {
             self.unseen.lock().extend_from_slice(bufs);
@@ -51,21 +45,19 @@ impl Writes {
 }
 
 impl Layer for Writes {
-    async fn open(&self, disk: &dyn Disk, path: &Path, how: OpenHow) -> Result<Arc<dyn File>> {
-        self.suffer(Op::Open).await;
-        disk.open(path, how).await
-    }
-
-    async fn read_at(&self, file: &dyn File, position: u64, len: usize, buf: BytesMut) -> Result<BytesMut> {
-        self.suffer(Op::Read).await;
-        file.read_at(position, len, buf).await
+    async fn before(&self, op: Op, _: &Path) -> Result<()> {
+        if let Some(fault) = self.fault.get() {
+            fault.before(op).await;
+        }
+        Ok(())
     }
 
     async fn take(&self, disk: &dyn Disk, step: Step) -> Result<()> {
         if let Step::Write(file, _, bufs) = &step {
             self.note(&**file, bufs);
         }
-        self.suffer(step.subject().0).await;
+        let (op, path) = step.subject();
+        self.before(op, path).await?;
         step.take(disk).await
     }
 

@@ -5,14 +5,14 @@ use super::records::{config, decode};
 use crate::member::nodes::*;
 use crate::support::Place;
 use crate::support::wrapped::{Layer, with_layer, wrap_lanes};
-use bytes::BytesMut;
 use futures_util::FutureExt;
 use kraftlog::image::Image;
 use kraftlog::loader::Loader;
 use kraftlog::prelude::*;
 use kraftlog_io::sim::Latency;
-use kraftlog_io::{File, IoError, Op};
+use kraftlog_io::{IoError, Op};
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -26,17 +26,11 @@ const SLOW_READS: Latency = Latency::Of(Op::Read, 500, 500);
 struct Shortage(AtomicBool);
 
 impl Layer for Shortage {
-    async fn read_at(
-        &self,
-        file: &dyn File,
-        at: u64,
-        len: usize,
-        buf: BytesMut,
-    ) -> Result<BytesMut, IoError> {
-        if self.0.load(Ordering::SeqCst) {
-            return Err(IoError::new(Op::Read, file.path(), std::io::Error::from_raw_os_error(12)));
+    async fn before(&self, op: Op, path: &Path) -> Result<(), IoError> {
+        if op == Op::Read && self.0.load(Ordering::SeqCst) {
+            return Err(IoError::new(op, path, std::io::Error::from_raw_os_error(12)));
         }
-        file.read_at(at, len, buf).await
+        Ok(())
     }
 }
 

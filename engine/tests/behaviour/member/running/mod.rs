@@ -12,13 +12,12 @@ mod warnings;
 
 use super::nodes::{topic, voter};
 use crate::support::Place;
-use crate::support::wrapped::{Appended, Layer, Step, Written, append_in_steps, with_layer, wrap_lanes};
+use crate::support::wrapped::{Layer, with_layer, wrap_lanes};
 use futures_util::future::{Either, join_all, select};
 use kraftlog::FetchAnswer;
-use kraftlog::bytes::Bytes;
 use kraftlog::io::error::Result as IoResult;
 use kraftlog::io::sim::Latency;
-use kraftlog::io::{BoxFuture, Disk, File, Op, Rt};
+use kraftlog::io::{BoxFuture, Op, Rt};
 use kraftlog::prelude::*;
 use kraftlog::quorum::{Peer, QuorumError, Request, Response};
 use std::cell::{Cell, RefCell};
@@ -229,30 +228,19 @@ impl SlowDisk {
         own.rt = wrap_lanes(own.rt, move |_, lane| Ok(with_layer(lane, Arc::clone(&layer))));
         own
     }
+}
 
-    async fn wait(&self, (op, path): (Op, &Path)) {
+impl Layer for SlowDisk {
+    async fn before(&self, op: Op, path: &Path) -> IoResult<()> {
         let Delay { name, sync_ms: ms } = *self.delay.lock().unwrap();
         if ms > 0 && matches!(op, Op::Sync | Op::SyncDir) && path.to_string_lossy().contains(name) {
             // No two disks are equally slow.
             self.rt.sleep(Duration::from_millis(ms + self.rt.random() % (ms / 4))).await;
         }
-    }
-}
-
-impl Layer for SlowDisk {
-    async fn take(&self, disk: &dyn Disk, step: Step) -> IoResult<()> {
-        self.wait(step.subject()).await;
-        step.take(disk).await
+        Ok(())
     }
 
-    async fn append_and_sync(
-        &self,
-        disk: &dyn Disk,
-        file: &Arc<dyn File>,
-        position: u64,
-        bufs: &[Bytes],
-        written: Written<'_>,
-    ) -> Appended {
-        append_in_steps(self, disk, file, position, bufs, written).await
+    fn splits_appends(&self) -> bool {
+        true
     }
 }
