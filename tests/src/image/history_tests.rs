@@ -2,7 +2,7 @@
 
 use super::digest::{self, SEEDS};
 use super::history::History;
-use crate::seeds::seeds;
+use crate::seeds::{each_seed, seeds};
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::metadata::{ClusterIdRecord, RECORD_TYPES};
 use kraftlog_image::{Change, Difference, Image, Replayer, SnapshotLoader};
@@ -13,7 +13,7 @@ use std::ops::Range;
 const DEFAULT_SEEDS: Range<u64> = SEEDS.end..SEEDS.end + 50;
 
 fn histories() -> impl Iterator<Item = (u64, History)> {
-    seeds(DEFAULT_SEEDS).map(|seed| (seed, History::new(seed)))
+    each_seed(DEFAULT_SEEDS).map(|seed| (seed, History::new(seed)))
 }
 
 fn loses_nothing(image: &Image) -> bool {
@@ -64,9 +64,9 @@ fn there_is_one_difference_for_each_snapshot_record_that_differs() {
     let images =
         histories().flat_map(|(seed, history)| history.images().into_iter().map(move |image| (seed, image)));
     let images = Vec::from_iter(images.filter(|(_, image)| loses_nothing(image)));
-    let histories = seeds(DEFAULT_SEEDS).count();
-    assert!(histories < DEFAULT_SEEDS.count() || images.len() > 1000, "{}", images.len());
-    for ((first, before), (last, after)) in images.iter().zip(images.iter().skip(1)) {
+    let images_min = if seeds(DEFAULT_SEEDS).count() < DEFAULT_SEEDS.count() { 1 } else { 1000 };
+    assert!(images.len() > images_min, "{}", images.len());
+    for ((first, before), (last, after)) in images.iter().zip(&images[1..]) {
         let repeat = format!("SEEDS={first}..{}", last + 1);
         let [old, new] = [before, after].map(|image| BTreeSet::from_iter(image.snapshot_records().unwrap()));
         let changes = Vec::from_iter(before.differences(after).map(sides));
