@@ -1,4 +1,4 @@
-//! A program for commit 5798dd5. It builds there, too, so it must not use newer names or the support module.
+//! A program for the first release (commit 5798dd5). It must build with that release too, so it uses no newer names and no support module.
 #![allow(deprecated, reason = "the program is older than the new names")]
 
 use kraftlog::bootstrap::{FileFault, TransactionOrderError};

@@ -1,4 +1,4 @@
-//! A neighbour removes, replaces, moves, or truncates one file or folder of an open log, at a random moment, on a real disk.
+//! Another program removes, replaces, moves, or truncates one file or folder of an open log, at a random moment, on a real disk.
 //!
 //! Afterwards each acknowledged record is there, or the next open refuses the log, or the running log was fenced. The appends go on
 //! until after the interval of `docs/durability.md`, and then the log is closed or its process seems to be killed. A fence alone is not
@@ -20,21 +20,21 @@ const EPOCH: Epoch = Epoch(1);
 /// Longer than the interval of `docs/durability.md`.
 const INTERVAL: Duration = Duration::from_millis(2);
 
-/// The number in a record has 16 bits.
+/// Each record contains its offset as a number of 16 bits.
 const APPENDS_MAX: usize = 60_000;
 
 #[derive(Debug, Clone, Copy)]
 enum Deed {
     Remove,
     Move,
-    /// A copy that was made a moment before gets the name, as with rsync.
+    /// A copy that was made a moment before replaces the file by a rename, as with rsync.
     Replace,
-    /// That copy is written into the file, as with `cp`.
+    /// A copy that was made a moment before is written into the file, as with `cp`.
     Overwrite,
     Truncate,
 }
 
-/// How a loss has shown, if there was one.
+/// Whether acknowledged records were lost, and how the log reported that.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Outcome {
     AllThere,
@@ -57,7 +57,7 @@ fn random_config(rng: &mut Rng) -> LogConfig {
     config
 }
 
-/// Each record has its offset as its number. False if the log is fenced.
+/// Appends one record that contains its own offset. Returns false if the log is fenced.
 fn append_one(log: &MetadataLog, rng: &mut Rng, acknowledged: &mut Offset) -> bool {
     let records = [numbered(acknowledged.0.try_into().unwrap())];
     let appended = if rng.bool() {
@@ -102,7 +102,7 @@ fn copy_tree(from: &Path, to: &Path) {
     }
 }
 
-/// A step fails if the log has just removed or replaced the file itself. That is one more way to do nothing.
+/// This fails if the log has just removed or replaced the file itself. The round then goes on without the change.
 fn apply(deed: Deed, target: &Path, beside: &Path, rng: &mut Rng) -> std::io::Result<()> {
     let (copy, away) = (beside.with_extension("copy"), beside.with_extension("away"));
     if matches!(deed, Deed::Replace | Deed::Overwrite) {

@@ -117,7 +117,7 @@ on_every_backend! {
         append(&log, 1, 1).durable_blocking().unwrap();
 
         place.patch(&place.segment(0), 0, &copy);
-        // It may share the last look.
+        // This append may succeed: groups that follow each other closely share one check of the segment.
         if append(&log, 1, 1).durable_blocking().is_ok() {
             assert_append_is_fenced(place, &log);
         }
@@ -157,7 +157,7 @@ on_every_backend! {
         assert_fenced(place, refused.kind(), &refused);
     }
 
-    // Its segment can be the same file, as after `cp -al`.
+    // The segment in the other directory can be a hard link to ours, as after `cp -al`.
     #[not_on_sim = "a simulated disk has no renames from outside"]
     fn a_directory_that_has_replaced_ours_gets_no_file(place: &Place) {
         for is_linked in [true, false] {
@@ -279,7 +279,8 @@ on_every_backend! {
     }
 }
 
-/// The trim gives a truncated file its length back, and nobody looks at that file later.
+/// A roll and a close set the length of the segment to the end of its data. If another program has just
+/// truncated the file, it gets its old length back, without the records. No later check reads that file.
 #[test]
 fn a_roll_and_a_close_look_after_they_have_trimmed_the_segment() {
     for is_roll in [true, false] {

@@ -52,7 +52,7 @@ fn what_was_acknowledged_beside_the_segment_of_another_process_can_be_opened() {
     });
 }
 
-/// docs/durability.md and the table in `recover/mod.rs`: what was recorded as committed is never removed.
+/// An open never removes records that were recorded as committed. See `docs/durability.md`.
 #[test]
 fn a_snapshot_that_ends_below_the_committed_offset_does_not_replace_the_log() {
     let of_other = machine(Latency::None);
@@ -87,7 +87,7 @@ fn a_snapshot_that_ends_below_the_committed_offset_does_not_replace_the_log() {
     });
 }
 
-/// ext4 makes a file longer step by step; an error in between leaves a part.
+/// ext4 allocates space in steps. After an error between two steps, the file is longer, but not as long as the log asked for.
 #[test]
 fn a_reserve_that_was_allocated_in_part_does_not_look_like_another_process() {
     let machine = machine(Latency::None);

@@ -20,7 +20,7 @@ fn a_snapshot_that_waits_for_durability_is_woken_by_the_failed_sync() {
         let dir = MetadataDir::with_rt(Path::new("/node"), machine.rt(), machine.backend()).await.unwrap();
         let (log, _) = MetadataLog::open(dir, LogConfig::default()).await.unwrap();
         log.initialize_leader_epoch(Epoch(1)).await.unwrap();
-        // The first group has another step: the state file allows groups of its size.
+        // The first group also records its size in the state file. That step must be over before syncs fail.
         log.append_records(Epoch(1), [[1_u8, 20, 0, 0]]).unwrap().durable().await.unwrap();
         machine.disk().on_step(|_, step| (step.op == Op::Sync).then_some(Fault::Fails(Errno::IO)));
 
@@ -51,7 +51,7 @@ fn a_log_to_which_another_process_appends_is_fenced_and_leaves_its_records() {
     });
 }
 
-/// The length of the file would hide that the other process has changed it.
+/// Such an append sets a new file length. After that, a check could not see that another process has changed the length.
 #[test]
 fn an_append_that_makes_the_file_longer_looks_for_other_processes_without_a_pause() {
     let machine = machine(Latency::Between(50, 200));

@@ -1,4 +1,4 @@
-//! After a panic in a lane, the node ran on without that lane, or each call said "the log is closed".
+//! A panic in any lane fences the log, and callers get an error that names the panic.
 
 use crate::loader::images::{WITH_ID, commit, start_node, topic};
 use crate::support::records::{cluster_id, value, version};
@@ -54,7 +54,7 @@ fn leader(place: &Place, lane: &'static str, panic: fn()) -> MetadataLog {
     place.run(commit_and_snapshot(&log, SnapshotId::new(1, 1)));
     place.run(commit_and_snapshot(&log, SNAPSHOT));
 
-    // The log lane falls asleep, so that a client can borrow it.
+    // The log lane becomes idle, so that a client can write its append itself.
     place.run(place.rt.sleep(Duration::from_millis(20)));
     bug.0.set(panic).unwrap();
     log

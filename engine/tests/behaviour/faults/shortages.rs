@@ -22,7 +22,7 @@ fn short_of_threads(inner: Arc<dyn Rt>, is_short: Arc<AtomicBool>) -> Arc<dyn Rt
     })
 }
 
-/// It said "an old file could not be removed".
+/// The error said only "an old file could not be removed".
 #[test]
 fn a_cleaning_without_a_thread_names_that_cause_and_works_later() {
     let machine = machine(Latency::None);

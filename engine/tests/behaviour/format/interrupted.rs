@@ -1,6 +1,6 @@
 //! A format that is interrupted, finds no space, or runs twice at the same time.
 //!
-//! The crash exploration cuts the power at every step of a format and runs it again. Here is what a user sees.
+//! These tests check what a user sees. The crash exploration also cuts the power at every step of a format, and runs it again.
 
 use crate::support::sim_node::{both, disks_during, in_lane};
 use kraftlog::format::{FormatError, FormatPlan, FormatRequest, Layout, QuorumArgument};
@@ -185,7 +185,7 @@ fn a_plan_is_refused_after_another_format_has_finished() {
     assert!(machine.disk().files() == before, "a file has changed");
 }
 
-/// The node would start with the voters of the first format.
+/// Otherwise the node would start with the voters of the interrupted format.
 #[test]
 fn a_format_with_other_options_removes_the_zero_checkpoint_of_an_interrupted_one() {
     let request = |quorum| FormatRequest { quorum, layout: Some(Layout::V4_3), ..controller(ID) };

@@ -240,7 +240,7 @@ fn a_bootstrap_of_several_batches_reports_a_full_disk() {
 
     let machine = sim_node::machine(Latency::None);
     machine.disk().write(&sim_node::part(ZERO_CHECKPOINT), &checkpoint).unwrap();
-    // So the second batch is queued only after the first one has failed.
+    // With a queue of one byte, the second batch is queued only after the first one has failed.
     let mut config = LogConfig::default();
     config.queue_bytes_max = 1;
     let (log, _) = machine.block_on(sim_node::try_open(&machine, config)).unwrap();

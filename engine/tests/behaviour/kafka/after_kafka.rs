@@ -45,7 +45,7 @@ fn end_after_power_cut(disk: &SimDisk, seed: u64) -> Offset {
     machine.block_on(open(&machine)).end_offset()
 }
 
-/// Also after a power cut at each step of the open.
+/// Checks that the log opens and ends at `end`, also after a power cut at each step of the open.
 fn assert_opens(machine: &Machine, end: i64) {
     let disks =
         disks_during(machine, || assert_eq!(machine.block_on(open(machine)).end_offset(), Offset(end)));
@@ -91,13 +91,13 @@ fn a_snapshot_before_an_empty_log_does_not_replace_it() {
     assert!(machine.disk().files() == before);
 }
 
-/// The length is that in the fixture `quorum-4.4.0/c4-observer-after-snapshot-fetch`.
+/// The index has the same length as in the fixture `quorum-4.4.0/c4-observer-after-snapshot-fetch`.
 #[test]
 fn a_killed_kafka_is_known_by_its_preallocated_index() {
     let machine = ours();
     put(&machine, &segment_name(0), &[batches(0..12, 1), batches(12..15, 2)].concat());
     put(&machine, &offset_index_name(0), &vec![0; 10_485_760]);
-    // An open on a full disk must not remove this sign.
+    // The long index shows that Kafka has used the directory. An open that cannot write the state file must keep it.
     machine.disk().on_step(|_, step| {
         let is_state = step.op == Op::Write && step.path.to_string_lossy().contains("kraftlog.state");
         is_state.then_some(Fault::Fails(Errno::NOSPC))

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 const DIR: &str = "/node";
 
-/// Each step of its disk takes a millisecond, a sync ten.
+/// A machine on which each disk operation takes a millisecond, and a sync ten.
 fn machine() -> Machine {
     let disk = SimDisk::new(FileSystem::Weak, 1);
     let machine = Machine::with_disk(disk, Latency::Between(1000, 1000), 1);

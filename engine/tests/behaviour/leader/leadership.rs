@@ -159,7 +159,7 @@ on_every_backend! {
             // The cases begin at offset 7. Here they are the first batch of an empty log.
             patch_offset_and_epoch(&mut bytes, 0, 2);
             let Err(refused) = log.append_as_follower(Epoch(100), bytes.clone()) else {
-                // Then open accepts it too.
+                // If a follower accepts the batch, open must accept it too.
                 let other = place.another();
                 other.put_segment(0, &bytes);
                 other.open();

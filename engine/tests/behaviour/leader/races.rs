@@ -187,7 +187,7 @@ fn a_node_whose_epoch_stayed_empty_can_follow_the_next_leader() {
     });
 }
 
-/// The same with a restart in between. Kafka believes `leader-epoch-checkpoint`.
+/// An epoch has begun but has no batch, and the node restarts. Kafka trusts `leader-epoch-checkpoint`, so that file must be right.
 #[test]
 fn after_a_clean_close_the_epoch_checkpoint_agrees_with_the_batches() {
     let machine = machine(Latency::None);

@@ -17,7 +17,7 @@ fn fail_one_write(machine: &Machine, suffix: &'static str) {
     });
 }
 
-/// The ticket of an append that has failed. Nobody has asked it.
+/// The ticket of an append that has failed. No caller has read its result yet.
 async fn failed_append(machine: &Machine, log: &MetadataLog) -> Ticket {
     fail_one_write(machine, ".log");
     let ticket = log.append_records(EPOCH, [NO_OP]).unwrap();
@@ -42,7 +42,7 @@ fn each_append_of_a_leader_is_refused_once_after_a_failure_that_nobody_has_recei
         let append = async |way| {
             let (bytes, end) = (batch(0, 1, 1), log.end_offset());
             let ticket = match way {
-                // It comes first. Later, `end` is also that of a dropped ticket, which gives `AmbiguousEnd`.
+                // This call must be the first. Later, a dropped ticket also ends at `end`, and the error would be `AmbiguousEnd`.
                 0 => log.append_records_after(EPOCH, end, [NO_OP]).await,
                 1 => log.append_records(EPOCH, [NO_OP]),
                 2 => log.append_records_when_possible(EPOCH, [NO_OP]).await,
@@ -99,13 +99,13 @@ fn the_ticket_of_an_older_failure_does_not_deliver_a_newer_one() {
         old.durable().await.unwrap_err();
         assert_earlier_failed(log.append_records(EPOCH, [NO_OP]));
 
-        // And it does not make the newer one unknown again.
+        // Reading the old failure again does not make the log forget that the caller knows the newer one.
         old.durable().await.unwrap_err();
         log.append_records(EPOCH, [NO_OP]).unwrap().durable().await.unwrap();
     });
 }
 
-/// The failure itself makes space in the queue. The first refusal must not let the second call in.
+/// The failed append frees its space in the queue. The refusal of the first waiting call must not allow the second one to append.
 #[test]
 fn all_calls_that_wait_for_space_during_a_failure_are_refused() {
     let machine = machine(Latency::Between(10, 100));
@@ -145,7 +145,8 @@ fn a_new_epoch_and_a_follower_need_not_know_the_failure() {
     });
 }
 
-/// The vote ends the leadership only if it can be written. By then, the truncation has ended the append.
+/// The write of a newer epoch to `quorum-state` fails, so the node is leader again. Meanwhile, a truncation
+/// has failed its waiting append. The next append must be refused, or the log would have a hole.
 #[test]
 fn a_leadership_that_comes_back_has_no_hole_from_a_refused_truncation() {
     let machine = machine(Latency::None);

@@ -36,7 +36,7 @@ fn restarted() -> (Machine, MetadataLog) {
     (machine, log)
 }
 
-/// Reads of the snapshot fail, after this number of them.
+/// The first `after` reads of the snapshot succeed, and all later ones fail.
 fn fail_reads(machine: &Machine, log: &MetadataLog, after: usize, errno: Errno) {
     let (path, mut reads) = (log.snapshot_path(log.latest_snapshot().unwrap()), 0..);
     machine.disk().on_step(move |_, step| {

@@ -183,7 +183,7 @@ on_every_backend! {
         log.update_high_watermark(Offset(3));
         let mut replay = log.replay(None);
         assert_eq!(place.run(step(&mut replay)).unwrap(), log_records(&[0, 1]));
-        // Not `CaughtUp`: a committed batch is missing here.
+        // The replay must not say `CaughtUp`, because this node lacks a committed batch.
         for _ in 0..2 {
             let polled;
             (replay, polled) = poll_once(replay);

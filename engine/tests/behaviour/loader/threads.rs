@@ -26,20 +26,20 @@ use std::sync::{Arc, Mutex};
 const ID: SnapshotId = SnapshotId { end_offset: Offset(1), epoch: Epoch(1) };
 const THREADS: [usize; 3] = [1, 2, 7];
 
-/// What a reader finds that continues after a conflict.
+/// The result of a reader that takes one record after the other, and continues after a conflict.
 struct Expected {
     image: Result<Image, ReplayError>,
     fault: Option<SnapshotFault>,
 }
 
 impl Expected {
-    /// Sound, with a conflict, or damaged.
+    /// 0 for a sound snapshot, 1 for one with a conflict, and 2 for a damaged one.
     fn kind(&self) -> usize {
         if self.fault.is_some() { 2 } else { usize::from(self.image.is_err()) }
     }
 }
 
-/// Up to two records conflict. Up to two bytes are changed, but none in the header or the footer.
+/// A random snapshot file. Up to two records conflict. Up to two bytes are changed, but none in the header or the footer.
 fn snapshot(seed: u64) -> Vec<u8> {
     let (rng, mut records) = (&mut Rng::with_seed(seed), vec![version(33)]);
     for number in 0..rng.u64(1..30) {
@@ -82,7 +82,7 @@ fn snapshot(seed: u64) -> Vec<u8> {
         offset = batch.finish().next_offset();
     }
     for _ in 0..rng.u8(..6).saturating_sub(3) {
-        // Neither offsets nor epochs, which no checksum covers.
+        // Offsets and epochs stay unchanged, because no checksum covers them.
         let batches = Vec::from_iter(Batches::new(&file[start..]).map(|(position, _)| start + position));
         let place = batches[rng.usize(..batches.len())] + [11, 16, 22, 65][rng.usize(..4)];
         file[place] ^= 1 << rng.u8(..8);

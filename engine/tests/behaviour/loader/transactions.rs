@@ -1,4 +1,5 @@
-//! A Kafka controller fails on a transaction that begins exactly at the end of its newest snapshot.
+//! Where the loader may write a snapshot in a log with transactions. A Kafka controller fails on a
+//! transaction that begins exactly at the end of its newest snapshot.
 
 use super::images::{commit, topic};
 use crate::support::records::{begin, end, version};

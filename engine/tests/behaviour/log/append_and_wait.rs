@@ -27,7 +27,7 @@ on_every_backend! {
     }
 }
 
-/// The end of the pause before the log writes zeros comes during the close.
+/// An idle log writes zeros after a pause. Here, that pause ends during the close.
 #[test]
 fn a_close_that_takes_long_leaves_the_exact_length() {
     for wait in (0..20_000).step_by(500) {
@@ -65,7 +65,7 @@ fn a_fenced_log_writes_no_file() {
                 is_fenced.store(true, Ordering::Relaxed);
                 return Some(Fault::Fails(Errno::IO));
             }
-            // So index entries wait to be written.
+            // Writes to the index files fail, so index entries stay in memory.
             (name.ends_with("index") && step.op == Op::Write).then_some(Fault::Fails(Errno::NOSPC))
         });
         for _ in 0..600 {

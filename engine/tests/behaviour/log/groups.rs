@@ -29,7 +29,7 @@ fn append(log: &MetadataLog) -> Ticket {
     log.append_as_leader(Epoch(1), big_batch(0, 1, 40)).unwrap()
 }
 
-/// One append by the steps of a thread that blocks.
+/// One append that takes the same steps as `append_and_wait`, but as a task.
 async fn block(log: &MetadataLog) {
     log.append_and_wait_as_task(Epoch(1), big_batch(0, 1, 40)).await.unwrap();
 }
@@ -83,7 +83,8 @@ async fn waiting_log(machine: &Machine) -> (MetadataLog, Ticket) {
     (log, ticket)
 }
 
-/// For each group, the time to its write from the arrival of its first append or from the end of the last sync, whichever is later.
+/// Records how long each group waits for its write. The wait begins when its first append arrives or the last
+/// sync ends, whichever is later.
 fn record_delays(
     machine: &Machine,
     log: &MetadataLog,
@@ -315,7 +316,7 @@ fn a_client_that_always_comes_back_does_not_delay_the_file_of_epochs() {
     });
 }
 
-/// A client that has borrowed the lane makes its write in the first poll.
+/// A client that writes its append itself does so in the first poll.
 #[test]
 fn a_single_client_that_blocks_borrows_the_lane_again_after_it_was_busy() {
     let machine = machine(DISK);

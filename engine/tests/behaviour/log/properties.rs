@@ -7,7 +7,7 @@ use kraftlog::{AppendError, Epoch, LogConfig, MetadataLog, Offset, SnapshotId};
 use kraftlog_codecs::properties::Properties;
 use std::time::Duration;
 
-/// A key, a value, and what shows that the log has read it. The log cleans itself never.
+/// A key, a value, and a function that is true if the log uses this value. The background cleaning is off.
 type Shown = (&'static str, &'static str, fn(&Place, &MetadataLog) -> bool);
 
 const SHOWN: [Shown; 8] = [
@@ -107,7 +107,7 @@ on_every_backend! {
         assert_eq!(log.snapshot_due(), None);
         append(&log, big_batch(0, 1, 5000));
         assert_eq!(log.snapshot_due(), None, "one is being written");
-        // It failed. The next one is due after as many bytes as if it had not.
+        // The snapshot fails. The next one is due after as many bytes as after a successful one.
         drop(writer);
         assert_eq!(log.snapshot_due(), Some(Offset(2)));
         let write = |end| {

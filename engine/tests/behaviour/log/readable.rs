@@ -72,7 +72,7 @@ on_every_backend! {
         ticket.durable_blocking().unwrap();
         assert_eq!(read(0), [batch(0, 1, 1), batch(1, 1, 1)].concat());
 
-        // This group is too large for the cache, so it is written first, and its failure takes it back.
+        // This group is too large for the cache, so it is readable only after its write. That write fails.
         faults.full.store(true, Ordering::SeqCst);
         assert!(matches!(append(&log, 1, 2).readable_blocking(&watch), Err(AppendError::NoSpace { .. })));
     }

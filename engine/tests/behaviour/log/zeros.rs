@@ -11,8 +11,8 @@ use std::time::Duration;
 
 const SEGMENT: &str = "00000000000000000000.log";
 
-/// After this number of batches of 2 KiB, the log wants more zeros than there are. Shortly before and after it, this is not so, because the
-/// appends write some themselves.
+/// After exactly this many batches of 2 KiB, an idle log has too few zeros and writes more. With a few batches
+/// more or less it has enough, because the appends also write zeros.
 const BATCHES: usize = 130;
 
 /// A batch of about 2 KiB.
@@ -66,7 +66,7 @@ fn an_idle_log_writes_zeros_once_and_the_next_appends_need_no_others() {
         assert_eq!(len, (2 * data).next_multiple_of(512));
         let written = std::mem::take(&mut *in_pause.lock());
         assert_eq!(written.last().unwrap().op, Op::Sync, "the zeros are not durable: {written:?}");
-        // It sleeps until something is queued.
+        // The lane does nothing until the next append.
         wait(&machine, Duration::from_secs(24 * 60 * 60)).await;
         assert_eq!(in_pause.lock().len(), 0, "{:?}", in_pause.lock());
         append(&log, 30).await.unwrap();
@@ -247,7 +247,7 @@ fn no_zeros_are_written_ahead_after_large_groups() {
     });
 }
 
-/// They make the file longer, and the next append fences a log whose file has another length than it left.
+/// A partial write of zeros makes the file longer. The log must note the new length, because an unexpected length fences it.
 #[test]
 fn zeros_that_fit_only_in_part_do_not_look_like_another_process() {
     let machine = machine(Latency::None);
@@ -264,7 +264,7 @@ fn zeros_that_fit_only_in_part_do_not_look_like_another_process() {
     });
 }
 
-/// They would overwrite the records of the other process.
+/// The zeros would overwrite the records of the other process.
 #[test]
 fn no_zeros_are_written_to_a_segment_to_which_another_process_appends() {
     let machine = machine(Latency::Between(1, 50));
@@ -281,7 +281,7 @@ fn no_zeros_are_written_to_a_segment_to_which_another_process_appends() {
     });
 }
 
-/// Otherwise the next open takes the space for a torn write.
+/// The next open must not report reserved space as a torn write.
 #[test]
 fn a_reserve_of_any_size_is_no_torn_write_after_a_crash() {
     for how in [Preallocation::Extend(1000), Preallocation::Zeroed(3_000_000)] {

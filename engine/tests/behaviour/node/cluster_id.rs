@@ -122,7 +122,7 @@ fn a_restart_waits_until_the_dropped_node_has_written_its_files() {
     }
 }
 
-/// The same for a start that is dropped: it writes the first `meta.properties` of each directory.
+/// A start is dropped while it writes the first `meta.properties` of each directory. The next start must work.
 #[test]
 fn a_start_waits_until_a_dropped_start_has_written_its_files() {
     for seed in 0..200 {

@@ -1,4 +1,4 @@
-//! An open that is repeated, dropped, or runs during a close.
+//! An open that is repeated or dropped, or that runs during a close.
 
 use crate::support::sim_node::{DIR, begin_and_drop, both, machine, open, part, state, try_open};
 use crate::support::{append, batch, lead};

@@ -202,7 +202,7 @@ fn on_a_full_disk_the_prepared_space_is_given_back_to_larger_batches_votes_and_e
                 machine.disk().set_capacity(Some(used_bytes(machine.disk())));
             };
             fill(1).await;
-            // Recovery accepts it as a torn write only after `kraftlog.state` says so.
+            // Before a group of a new size, the log must record that size in `kraftlog.state`. This needs space too.
             log.append_as_leader(Epoch(1), big_batch(0, 1, 5000)).unwrap().durable().await.unwrap();
             fill(1).await;
             log.initialize_leader_epoch(Epoch(2)).await.unwrap();

@@ -1,4 +1,4 @@
-//! A look at a log that is not open: `would_open` against a real open, and the reader against damage whose place is known.
+//! Reading a log that is not open. `would_open` must agree with a real open, and the reader must find damage at known positions.
 
 use super::lost_end::Files;
 use crate::support::follower::id;
@@ -189,7 +189,7 @@ fn an_open_does_what_would_open_has_said() {
     );
 }
 
-/// Each of them looked like an empty log.
+/// Both paths looked like an empty log.
 #[test]
 fn a_path_that_is_one_level_too_low_or_too_high_is_refused() {
     let files = Files::follower();
@@ -226,7 +226,7 @@ fn a_snapshot_is_needed_unless_the_log_and_another_one_have_its_state() {
     assert!(can_start_without(cleaned().snapshot(10, 1), id(15, 1)));
     assert!(!can_start_without(cleaned().snapshot(5, 1), id(15, 1)));
 
-    // It replaces a log that has diverged.
+    // This snapshot replaces a log that has diverged.
     assert!(!can_start_without(Files::follower().producer_snapshot(5).snapshot(8, 2), id(8, 2)));
 }
 

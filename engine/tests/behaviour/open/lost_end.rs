@@ -1,4 +1,4 @@
-//! A log that ends before an offset which another file proves. Open and the judgement have the same rules.
+//! Another file proves that the log had records after its present end. Open and `verify` must both find this loss.
 
 use crate::support::batch;
 use crate::support::follower::{file, id};
@@ -16,7 +16,7 @@ use kraftlog_io::sim::{Latency, Machine};
 use std::ops::Range;
 use std::path::Path;
 
-/// The directory of node 1, file by file.
+/// Builds the directory of node 1, one file after the other.
 pub(crate) struct Files(pub(crate) Machine);
 
 impl Files {
@@ -95,7 +95,7 @@ impl Files {
         })
     }
 
-    /// The judgement finds the loss, and a voter refuses the log without a change.
+    /// `verify` finds the loss, and a voter refuses the log without a change.
     #[track_caller]
     pub(crate) fn assert_lost(&self, by: Evidence, reached: i64) {
         assert!(self.has_finding(Kind::LostRecords), "{by}: {:?}", self.judge().findings);
@@ -115,12 +115,12 @@ pub(crate) fn batches(offsets: Range<i64>, epoch: i32) -> Vec<u8> {
     offsets.flat_map(|offset| batch(offset, epoch, 1)).collect()
 }
 
-/// Each directory, with its proof and the offset in that proof.
+/// Directories that have lost records. Each comes with the kind of file that proves the loss, and the offset that this file names.
 fn losses() -> Vec<(Files, Evidence, i64)> {
     let follower = Files::follower;
     let deleted = checkpoint_name(20, 1) + ".deleted";
     let torn = &batches(0..11, 1)[..batches(0..10, 1).len() + 30];
-    // No CRC covers the base offset of its first batch.
+    // No CRC covers the base offset of the first batch in a snapshot.
     let mut damaged = file(id(20, 1), 1);
     damaged[6] ^= 2;
     vec![

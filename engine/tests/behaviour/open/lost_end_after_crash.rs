@@ -15,12 +15,12 @@ const THREE: &[i32] = &[1, 2, 3];
 const POWER_CUTS: u64 = 6;
 
 impl Files {
-    /// The index of a segment to which Kafka appends.
+    /// Adds an index of the full, preallocated length, as Kafka has it for its active segment.
     fn index_in_use(self, base: i64) -> Files {
         self.put(&offset_index_name(base), &vec![0; INDEX_BYTES_MAX])
     }
 
-    /// Also after a power cut at each step of that open.
+    /// Checks that the log opens and ends at `end`, also after a power cut at each step of the open.
     #[track_caller]
     fn assert_opens(&self, end: i64, hint: Evidence) {
         assert!(!self.has_finding(Kind::LostRecords), "{:?}", self.judge().findings);
@@ -69,7 +69,8 @@ fn kafka_is_killed_in_a_truncation() {
     let renamed_only_segment = cut().put(&offset_index_name(20), &[]).vote(state(3, Some(2), None), THREE);
     renamed_only_segment.assert_opens(10, Evidence::Index);
 
-    // It has elected a leader with all its records; it has records of its leader; it has no leader.
+    // In these states, the node had no reason to truncate. First: it voted for its leader directly after epoch 2, so
+    // that leader has all its records. Second: its last records are from its leader. Third: it has no leader.
     for vote in [state(3, Some(2), Some(2)), state(2, Some(2), None), state(3, None, None)] {
         cut().vote(vote, THREE).assert_lost(Evidence::ProducerSnapshot, 20);
     }
@@ -148,7 +149,7 @@ fn the_power_fails_while_an_only_voter_creates_segments() {
     assert_each_opens(&disks, &only_voter());
 }
 
-/// Neither its voters nor its vote show that it is a follower.
+/// Neither the voter set nor the vote of this node shows that it is a follower, which may truncate its log.
 #[test]
 fn the_power_fails_while_a_truncation_leaves_an_only_voter() {
     let files = Files::new();

@@ -8,7 +8,7 @@ use kraftlog_io::sim::Latency;
 use std::pin::pin;
 use std::time::Duration;
 
-/// What a follower is told that has all records.
+/// The high watermark in the answer to a follower that has all records.
 async fn told(log: &MetadataLog) -> Offset {
     match log.answer_fetch(log.position(), 1 << 20).await.unwrap() {
         FetchAnswer::Records { high_watermark, .. } => high_watermark,

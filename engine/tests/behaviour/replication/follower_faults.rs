@@ -110,7 +110,7 @@ fn a_late_answer_truncates_nothing_after_the_next_leader_is_recorded() {
         let (offered, late) = both(
             async {
                 following.follow(Epoch(10), NodeId(3)).await.unwrap();
-                // The position of the first fetch from leader 10, which counts this node in up to there.
+                // The position of the first fetch in epoch 10. That leader assumes that this node has all records before it.
                 following.durable_end()
             },
             log.apply_fetch(leader(9), asked, late),
@@ -124,7 +124,7 @@ fn a_late_answer_truncates_nothing_after_the_next_leader_is_recorded() {
     });
 }
 
-/// A node compares both with those of a candidate before it votes.
+/// Before it votes, a node compares its last epoch and its end offset with those of the candidate.
 #[test]
 fn the_last_epoch_does_not_go_back_when_the_snapshot_is_lost() {
     let machine = machine(Latency::None);

@@ -407,7 +407,7 @@ fn an_epoch_without_records_is_forgotten() {
     });
 }
 
-/// What open accepts as a torn write, in bytes.
+/// The largest torn write that open accepts, in bytes, as `kraftlog.state` has it.
 fn torn_bytes_max(machine: &Machine) -> u64 {
     let state = String::from_utf8(machine.disk().read(&part("kraftlog.state")).unwrap()).unwrap();
     let line = state.lines().find_map(|line| line.strip_prefix("group-bytes-max "));

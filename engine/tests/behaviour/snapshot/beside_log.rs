@@ -1,4 +1,4 @@
-//! Snapshots leave space and time of the disk to the log.
+//! The write of a snapshot leaves enough disk space and disk time for the appends of the log.
 
 use crate::support::follower::{file, id, receive};
 use crate::support::sim_node::{machine, state, try_open, used_bytes};
@@ -46,7 +46,7 @@ fn snapshots_fail_while_the_log_still_has_space() {
         let SnapshotWriteError::NoSpace { free, reserved, .. } = &error else { panic!("{}", chain(&error)) };
         assert_eq!((error.kind(), *reserved), (ErrorKind::Retry, RESERVED));
         assert!((RESERVED..RESERVED + 300_000).contains(free), "{free} bytes are free");
-        // Its file is gone.
+        // The file of the refused snapshot is removed.
         assert_eq!((used_bytes(machine.disk()), log.snapshots().len()), (before, 0));
         log
     });

@@ -154,7 +154,7 @@ on_every_backend! {
         fetch(place, &log, &[&[NO_OP]]);
         let log = also_after_restarts(place, log, needs_version_and_cluster_id);
 
-        // Here only a received snapshot has them, and it replaces an open transaction.
+        // This log gets the version and the cluster id only from a received snapshot, which replaces an open transaction.
         let other = place.another();
         let behind = follower(&other, &[&[BEGIN]]);
         other.run(receive(&behind, id(5, 1), &place.read(&log.snapshot_path(id(5, 1))))).unwrap();

@@ -1,5 +1,5 @@
 //! Voters and kraft.version after the newest snapshot was lost, in a log that still has all records.
-//! And the refusal of a log that has not.
+//! Open refuses a log that lacks some of these records.
 
 use crate::open::state_file::edit_state;
 use crate::support::follower::{follow, id};

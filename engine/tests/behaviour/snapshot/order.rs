@@ -166,7 +166,7 @@ on_every_backend! {
         assert_eq!((log.snapshots().len(), checkpoint_names(place)), (1, vec![NAME.to_owned()]));
     }
 
-    // The log does not list it any more, but the voters before its end are forgotten.
+    // The log no longer lists the damaged snapshot. But it has forgotten the voters before its end, which an older snapshot needs.
     fn a_snapshot_that_a_reader_found_damaged_can_be_written_again_but_no_older_one(place: &Place) {
         let log = lived(place, 4);
         writer(&log, 2, &[numbered(1)]).freeze_blocking().unwrap();

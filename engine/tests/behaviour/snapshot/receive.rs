@@ -260,7 +260,7 @@ on_every_backend! {
         place.run(async {
             follow(&log, 2, 11..12).await;
             let receiver = begin(&log, id(20, 3), &file).await.unwrap();
-            // The last part is written: only then is the file handed over at the first poll.
+            // Waits until the last part is written. Only then does the first poll of `finish` give the file to the lane.
             log.rt().sleep(std::time::Duration::from_millis(50)).await;
             begin_and_drop(receiver.finish()).await;
             log.watch().wait_for(|ends| ends.start == Offset(20)).await.unwrap();
@@ -299,7 +299,7 @@ on_every_backend! {
         assert_eq!(log.end_offset(), Offset(30));
         log.close_blocking().unwrap();
 
-        // Another program has put it there.
+        // Another program puts the snapshot into the directory.
         place.write(&place.part().join(NAME), file(id(20, 3), 50));
         let (log, _) = place.open();
         assert_eq!((log.start_offset(), log.end_offset()), (Offset(0), Offset(30)));
@@ -384,7 +384,7 @@ fn behind() -> (Machine, MetadataLog, SnapshotReceiver) {
     behind_with(small_segments())
 }
 
-/// The active segment has prepared space, which the log can use or give back.
+/// A follower that is behind. Its active segment has prepared space, which the log can use or give back.
 fn behind_with_reserve() -> (Machine, MetadataLog, SnapshotReceiver) {
     let mut config = small_segments();
     config.segment_bytes_max = 1 << 20;
@@ -451,7 +451,7 @@ fn appends_that_wait_when_a_snapshot_replaces_the_log_fail() {
         let mut truncated = 0;
         for ticket in tickets {
             match ticket.durable().await {
-                // It was written before the file was verified.
+                // This append was written before the snapshot was verified.
                 Ok(_) => assert_eq!(truncated, 0, "an append after a failed one"),
                 Err(AppendError::Truncated) => truncated += 1,
                 Err(error) => panic!("{error}"),
@@ -648,7 +648,7 @@ fn from_the_call_until_the_answer_no_append_is_accepted() {
         .await;
         assert!(stored.unwrap().has_replaced_log);
         assert_replaced(&log).await;
-        // A damaged one: afterwards, the log continues where it was.
+        // After a damaged snapshot, the log continues where it was.
         let mut bad = file(id(40, 5), 5);
         bad[70] ^= 1;
         let receiver = begin(&log, id(40, 5), &bad).await.unwrap();

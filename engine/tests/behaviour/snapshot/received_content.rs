@@ -97,7 +97,7 @@ on_every_backend! {
                 let known = receive(&log, id(20, 3), &content).await.unwrap_err();
                 assert!(matches!(known, SnapshotReceiveError::Write(SnapshotWriteError::AlreadyKnown { .. })), "{known}");
                 place.remove(&path);
-                // Another one does not belong before this log.
+                // A snapshot with the same end and another epoch does not fit this log.
                 let other = receive(&log, id(20, 2), &file(id(20, 2), 5)).await.unwrap_err();
                 assert!(matches!(other, SnapshotReceiveError::Diverged { .. }), "{}", chain(&other));
                 assert!(!receive(&log, id(20, 3), &content).await.unwrap().has_replaced_log);

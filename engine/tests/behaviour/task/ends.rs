@@ -21,7 +21,7 @@ async fn leader(way: Way, executor: &LocalExecutor, place: &Place) -> MetadataLo
     log
 }
 
-/// With the report about its back end.
+/// A log that leads an epoch, and the report about its back end.
 async fn leader_with(
     choice: BackendChoice,
     executor: &LocalExecutor,
@@ -62,7 +62,7 @@ async fn assert_answered_on_this_thread(log: &MetadataLog) {
     }
 }
 
-/// tokio-uring submits nothing while these run.
+/// Keeps the executor busy for ever. tokio-uring submits nothing while it has a task to run.
 fn never_rest() {
     spawn_local(async {
         loop {
@@ -168,7 +168,7 @@ in_both_tasks! {
         });
     }
 
-    /// Other threads take and release the locks, so they may still do that for the start before.
+    /// Helper threads take and release the directory locks. They may still be working for the dropped start when the next one begins.
     fn a_node_starts_at_once_after_a_dropped_start_or_node(way: Way) {
         let place = Place::new(Way::Portable);
         let [data, metadata] = ["data", "metadata"].map(|name| place.path().join(name).display().to_string());

@@ -76,7 +76,7 @@ in_both_tasks! {
             println!("\nthread {}", thread.file_name().unwrap().display());
             return way.run(async |executor| live(way, executor, &dir).await);
         }
-        // strace itself would wait for such a disk, and stop all threads meanwhile.
+        // On a slow disk, the test runs without strace, which would itself wait for the disk and stop all threads meanwhile.
         if let Ok(disk) = std::env::var(SLOW_DISK) {
             return way.run(async |executor| live(way, executor, &format!("{disk}/{way:?}")).await);
         }
