@@ -52,7 +52,7 @@ engine_parts() {
     part model evening,more 1 "200 sequences of random operations agree with a plain list" engine_test 200 model::
     part careless-caller evening,more 6 "1,000 histories of a caller that makes any calls in any order" engine_test 1000 a_careless_caller
     part careless-task evening,more 3 "100 such histories on the executor of the log, and 100 ends of it" \
-        engine_test 100 a_careless_task task_ends::
+        engine_test 100 a_careless_task task::ends::
     part careless-neighbour evening,more 1 "300 times, another program removes, replaces, moves, or truncates a file of an open log" \
         engine_test 300 careless_neighbour::
     part kills evening,more 9 "1,000 kills in each way to append" with KRAFTLOG_KILLS=1000 test_crate kraftlog-tests --test process_death
@@ -89,7 +89,7 @@ engine_parts() {
     part full-load evening 20 "Under ten minutes of full load, three voters keep their leader, and memory, disk, and lag become level" \
         cargo run --locked --release -p kraftlog-benches --bin growth -- soak 600
     part load-memory evening 1 "Eight loads on 16 threads leave little more memory than on one" \
-        test_crate kraftlog --test behaviour --no-capture --run-ignored=only loader_memory
+        test_crate kraftlog --test behaviour --no-capture --run-ignored=only loader::memory::
 }
 
 rescue_parts() {

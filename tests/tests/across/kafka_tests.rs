@@ -25,9 +25,17 @@ fn each_named_test_exists() {
         |module: &str| std::fs::read_to_string(folder.join(format!("{module}.rs"))).unwrap_or_default();
 
     for name in EXPECTED_FAILURES.lines().filter_map(|line| line.strip_prefix(OURS)) {
-        let (module, test) = name.split_once("::").expect("a module and a test");
+        let (path, test) = name.rsplit_once("::").expect("a module and a test");
+        let (chapter, module) = path.split_once("::").expect("a chapter and a module");
 
-        assert!(read(module).contains(&format!("fn {test}(")), "there is no test {name}");
-        assert!(read("main").contains(&format!("mod {module};")), "{module}.rs is not compiled");
+        assert!(
+            read(&format!("{chapter}/{module}")).contains(&format!("fn {test}(")),
+            "there is no test {name}"
+        );
+        assert!(
+            read(&format!("{chapter}/mod")).contains(&format!("mod {module};")),
+            "{path} is not compiled"
+        );
+        assert!(read("main").contains(&format!("mod {chapter};")), "{chapter} is not compiled");
     }
 }
