@@ -10,7 +10,7 @@
 //! # Programs to run and copy
 //!
 //! They are in the folder `examples` of this package, and its README lists them. Run one with
-//! `cargo run -p kraftlog --example NAME`.
+//! `cargo run --example NAME`.
 //!
 //! # Features
 //!

@@ -1,6 +1,6 @@
 //! A crash test on the simulated machine: cuts the power before each step of the disk, and checks that nothing acknowledged is lost.
 //!
-//! `cargo run -p kraftlog --features sim --example power_cut`
+//! `cargo run --example power_cut`
 //!
 //! Put your own node into `work`. To see the test fail, let it acknowledge an append without waiting for
 //! `committed`.

@@ -1,7 +1,7 @@
 //! Three voters under tokio. They elect a leader, which commits a topic. Then the leader stops and hands
 //! over, and the other two continue.
 //!
-//! `cargo run -p kraftlog --example quorum`
+//! `cargo run --example quorum`
 
 use kraftlog::codecs::metadata::TopicRecord;
 use kraftlog::prelude::*;

@@ -1,6 +1,6 @@
 //! A leader and a follower in one process: votes, replication, a subscriber, a snapshot, and a restart.
 //!
-//! `cargo run -p kraftlog --example two_voters`
+//! `cargo run --example two_voters`
 
 use kraftlog::codecs::metadata::TopicRecord;
 use kraftlog::prelude::*;

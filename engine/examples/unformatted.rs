@@ -1,6 +1,6 @@
 //! A broker that starts on an empty directory, without `format`, and learns its cluster id (KIP-1262).
 //!
-//! `cargo run -p kraftlog --example unformatted`
+//! `cargo run --example unformatted`
 
 use kraftlog::node::{ControllerAnswer, LearnedClusterId};
 use kraftlog::prelude::*;

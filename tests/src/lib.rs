@@ -3,6 +3,7 @@
 pub mod crash;
 #[cfg(feature = "differential")]
 pub mod differential;
+#[cfg(feature = "tools")]
 pub mod fit;
 pub mod fixtures;
 pub mod image;

@@ -33,7 +33,7 @@ boot_front_page() { # the directory that the leader example of the crate leaves
     free_port && c=$port && free_port && b=$port || return 1
     properties 1 broker,controller "PLAINTEXT://127.0.0.1:$b,CONTROLLER://127.0.0.1:$c" "bootstrap:127.0.0.1:$c" "$dir/data" >"$dir/server.properties"
     where=$dir/example.out
-    (cd "$root" && cargo run --locked --quiet -p kraftlog --example leader -- "$dir/server.properties") >"$where" 2>&1 ||
+    (cd "$root" && cargo run --locked --quiet --example leader -- "$dir/server.properties") >"$where" 2>&1 ||
         { why="the example failed: $(tail -1 "$where")"; return 1; }
     start_node front-page "$dir/server.properties"
     wait_active front-page && wait_log front-page 'handleLoadSnapshot\(0*[1-9][0-9]*-0*1\)' || return 1

@@ -6,7 +6,7 @@ target=${CARGO_TARGET_DIR:-target}
 
 # Replaces the release build of tests/interop. With these options, cargo uses what `cargo test --workspace` has built.
 build_kraftlog() {
-    (cd "$root" && cargo build --locked --quiet --workspace --bin kraftlog --example kraftlog_bridge) || return 1
+    (cd "$root" && cargo build --locked --quiet --workspace --exclude kraftlog-run --bin kraftlog --example kraftlog_bridge) || return 1
     kraftlog=$target/debug/kraftlog
     bridge=$target/debug/examples
 }

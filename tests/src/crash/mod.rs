@@ -42,6 +42,7 @@ mod node;
 pub mod program;
 pub mod quorum;
 pub mod random;
+#[cfg(feature = "tools")]
 pub mod repair;
 mod report;
 mod wrong_disk;

@@ -5,11 +5,11 @@ use super::operator::{self, Comparison};
 use super::{copy, survey};
 use crate::image::history::batch;
 use fastrand::Rng;
-use kraftlog::restore::{Fit, FitChoices, FitInput};
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_image::{Image, Replayer};
+use kraftlog_tools::restore::{Fit, FitChoices, FitInput};
 use std::collections::BTreeSet;
 use std::fmt;
 

@@ -3,11 +3,11 @@
 use super::cluster::Cluster;
 use super::log::Log;
 use super::survey::{self, path};
-use kraftlog::offline::Survey;
-use kraftlog::restore::{
+use kraftlog_image::Image;
+use kraftlog_tools::offline::Survey;
+use kraftlog_tools::restore::{
     Doubt, Fit, FitChoices, FitInput, KeptReplica, ReplicaChoice, ReplicaSide, TopicSide, fit,
 };
-use kraftlog_image::Image;
 
 /// The fit asks about brokers, then about topics, then about replicas.
 const REFUSALS_MAX: usize = 3;

@@ -1,11 +1,11 @@
 //! Faults that the model has found, each with the replicas of one partition.
 
-use kraftlog::offline::{Replica, ReplicaEpoch, Survey, SurveyedDir};
-use kraftlog::restore::{Doubt, Fit, FitError, FitInput, ReplicaAction, fit};
 use kraftlog_codecs::features::{METADATA_VERSION, MetadataVersion};
 use kraftlog_codecs::metadata::{FeatureLevelRecord, MetadataRecord};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_image::Replayer;
+use kraftlog_tools::offline::{Replica, ReplicaEpoch, Survey, SurveyedDir};
+use kraftlog_tools::restore::{Doubt, Fit, FitError, FitInput, ReplicaAction, fit};
 
 /// Each epoch is given with its first offset.
 fn replica(epochs: &[(i32, i64)], end: i64) -> Replica {

@@ -5,9 +5,9 @@ use super::case::Case;
 use super::judge::{Verdict, ensure};
 use super::ledger::Fate;
 use super::log::{Entry, Key, Log, Record};
-use kraftlog::restore::ReplicaAction;
 use kraftlog_codecs::names::PartitionDirState;
 use kraftlog_image::Partition;
+use kraftlog_tools::restore::ReplicaAction;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A follower needs one request for each epoch that it cuts, and a few more.

@@ -5,9 +5,9 @@ use super::cluster::Cluster;
 use super::log::{Entry, Log, Record};
 use super::metadata::OFFSETS_PARTITIONS;
 use fastrand::Rng;
-use kraftlog::offline::{Replica, ReplicaEpoch, ReplicaSum, Survey, SurveyedDir};
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::uuid::Uuid;
+use kraftlog_tools::offline::{Replica, ReplicaEpoch, ReplicaSum, Survey, SurveyedDir};
 use std::collections::BTreeSet;
 
 /// A survey reads the first batch of this many epochs.

@@ -16,14 +16,14 @@ fn the_tests_of_the_engine_build_no_library_of_the_demo_again() {
     let (options, _) = alias.split_once(" -- demo").unwrap();
 
     let again = built_again(&Plan::of(&format!("build {options}")), &Plan::of("test"));
-    assert!(again.is_empty(), "align the features in tests/Cargo.toml or cli/run/Cargo.toml: {again:#?}");
+    assert!(again.is_empty(), "align the features in cli/run/Cargo.toml: {again:#?}");
 }
 
 #[test]
 fn the_other_tests_build_the_engine_only_once() {
     let again = built_again(&Plan::of("test"), &Plan::of("test --workspace"));
 
-    // Its feature `differential` needs C.
+    // The engine uses this crate without its features.
     assert!(again.keys().all(|package| package.contains("kraftlog-tests")), "{again:#?}");
 }
 

@@ -31,7 +31,17 @@ const ALLOWED: [(&str, &[&str]); 16] = [
     ),
     ("kraftlog-run", &["kraftlog-cli", "kraftlog-core", "kraftlog-io", "kraftlog-replica"]),
     ("kraftlog-criterion", &[]),
-    ("kraftlog-tests", &["kraftlog", "kraftlog-codecs", "kraftlog-image", "kraftlog-io", "kraftlog-not-run"]),
+    (
+        "kraftlog-tests",
+        &[
+            "kraftlog-core",
+            "kraftlog-tools",
+            "kraftlog-codecs",
+            "kraftlog-image",
+            "kraftlog-io",
+            "kraftlog-not-run",
+        ],
+    ),
     ("kraftlog-kafka-node", &["kraftlog-core"]),
     ("kraftlog-voter", &["kraftlog-core"]),
     ("kraftlog-benches", &["kraftlog", "kraftlog-codecs", "kraftlog-image", "kraftlog-io"]),

@@ -4,10 +4,10 @@
 
 use super::operator::{self, Command, node_files, process, target};
 use super::stories::{COPY, edit, sound_disk};
-use kraftlog::repair::RepairOptions;
-use kraftlog::verify::{Finding, VerifyOptions, verify};
 use kraftlog_codecs::batch::{BatchHeader, CRC_FROM};
 use kraftlog_io::sim::SimDisk;
+use kraftlog_tools::repair::RepairOptions;
+use kraftlog_tools::verify::{Finding, VerifyOptions, verify};
 
 const SAMPLE: usize = 1200;
 

@@ -3,9 +3,9 @@
 use crate::crash::{NODE_DIR, part_dir};
 use crate::fixtures::{self, PART_DIR};
 use kraftlog::Offset;
-use kraftlog::repair::RepairOptions;
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_io::sim::{FileSystem, SimDisk};
+use kraftlog_tools::repair::RepairOptions;
 use std::path::Path;
 
 /// Where Kafka's log ends.

@@ -3,10 +3,10 @@
 use super::operator::{process, start_node, target};
 use super::stories::{END, LAST, edit, sound_disk};
 use crate::crash::part_dir;
-use kraftlog::verify::{Verdict, VerifyOptions, verify};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::names::segment_name;
 use kraftlog_io::sim::SimDisk;
+use kraftlog_tools::verify::{Verdict, VerifyOptions, verify};
 
 const SECTOR: usize = 512;
 /// The length of the segment `LAST`.
