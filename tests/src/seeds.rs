@@ -1,4 +1,4 @@
-//! The seeds of all random tests. They come from one environment variable, `SEEDS`:
+//! The seeds of a random test, if they can be chosen. They come from one environment variable, `SEEDS`:
 //!
 //! | | a test tries |
 //! |---|---|

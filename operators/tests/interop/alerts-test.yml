@@ -1,4 +1,4 @@
-# For `promtool test rules`: each condition of deploy/alerts.yml fires, and a sound observer causes no alert.
+# For `promtool test rules`: each condition of operators/deploy/alerts.yml fires, and a sound observer causes no alert.
 rule_files: [../../deploy/alerts.yml]
 tests:
   - interval: 1m

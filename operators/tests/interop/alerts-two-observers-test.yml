@@ -1,4 +1,4 @@
-# For `promtool test rules`, beside a copy of deploy/alerts.yml that expects two observers: the loss of one fires.
+# For `promtool test rules`, beside a copy of operators/deploy/alerts.yml that expects two observers: the loss of one fires.
 rule_files: [alerts.yml]
 tests:
   - interval: 1m

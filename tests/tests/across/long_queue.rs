@@ -82,17 +82,22 @@ fn a_sanitizer_a_planted_mistake_or_a_platform_is_chosen_if_its_subject_has_chan
     };
 
     shell(
-        "echo 'unsafe { crc() }' >crc.rs; echo 'rustix::fs::fsync' >file.rs; echo >plain.rs
+        "echo 'unsafe { crc() }' >crc.rs; echo 'rustix::fs::fsync' >file.rs
         mkdir -p tests/src/crash/quorum
         echo >tests/src/crash/quorum/links.rs
         git init -q; git add .; git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm first",
     );
 
-    assert_eq!(chosen_after("echo >>plain.rs; git mv crc.rs moved.rs"), "");
-    assert_eq!(chosen_after("echo >>crc.rs"), "asan-tests");
-    assert_eq!(chosen_after("echo >>file.rs"), "platform-macos");
-    assert_eq!(chosen_after("echo >>tests/src/crash/quorum/links.rs"), "mistakes-quorum");
-    assert_eq!(chosen_after("echo >tests/src/crash/new.rs"), "mistakes-log");
+    assert_eq!(chosen_after("echo a >>file.rs; git mv crc.rs moved.rs"), "");
+    assert_eq!(chosen_after("echo a >>crc.rs"), "asan-tests");
+    assert_eq!(chosen_after("echo a >file.rs"), "platform-macos");
+    assert_eq!(chosen_after("echo a >>tests/src/crash/quorum/links.rs"), "mistakes-quorum");
+    assert_eq!(chosen_after("echo a >tests/src/crash/new.rs"), "mistakes-log");
+
+    assert!(
+        shell("BASE=HEAD .ci/long changed")
+            .contains("since HEAD: asan-tests mistakes-quorum platform-macos\n")
+    );
 
     // This repository does not have the released commit, so nothing is known to be unchanged.
     assert!(shell("env -u BASE .ci/long --list changed").contains("\n4 part(s)"));

@@ -17,5 +17,6 @@ mod layers;
 mod links;
 #[cfg(target_os = "linux")]
 mod long_queue;
+mod mistakes;
 mod not_run;
 mod repository;
