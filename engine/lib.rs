@@ -9,7 +9,7 @@
 //!
 //! # Programs to run and copy
 //!
-//! They are in the folder `examples` of this package, and its README lists them. Run one with
+//! They are in the folder `examples` of this package. The package's README lists them. Run one with
 //! `cargo run --example NAME`.
 //!
 //! # Features

@@ -28,6 +28,7 @@ fn a_slip_is_named() {
     assert_eq!(run(&["--guards"]).status.code(), Some(2));
     assert_eq!(run(&["--guards", ".."]).status.code(), Some(2));
     assert!(run(&["--guards", "bakup"]).stderr.starts_with(b"bakup does not exist"));
+    assert!(run(&["--guards", "backup"]).stderr.ends_with(b"write operators/backup\n"));
 }
 
 #[test]
