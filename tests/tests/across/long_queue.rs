@@ -76,8 +76,10 @@ fn a_sanitizer_a_planted_mistake_or_a_platform_is_chosen_if_its_subject_has_chan
         let list = shell(&format!(
             "git reset -q --hard; git clean -qfd; {change}; BASE=HEAD .ci/long --list evening changed"
         ));
-        let names =
-            list.lines().filter(|row| row.contains(" changed ")).filter_map(|row| row.split(' ').next());
+        let names = list
+            .lines()
+            .filter(|row| row.contains(" min ") && row.contains(" changed "))
+            .filter_map(|row| row.split(' ').next());
         Vec::from_iter(names).join(" ")
     };
 
