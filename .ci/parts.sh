@@ -8,9 +8,9 @@
 #   more      what `--for` repeats with new seeds: the random parts, the releases of Kafka in between, the long runs, and the checks of `changed`
 #   rare      checks that only a change in their area makes necessary
 #
-# The minutes were measured in the checks of a release, on two cores, with builds, and with up to five parts at a time. So a part
-# that mostly builds, such as `api`, needs less on a free machine. The minutes of `twins-VERSION` and
-# `without-uring-errors` are scaled from the parts that run the same scripts.
+# The minutes were measured on two cores, with builds, and with up to five parts at a time. So a part that mostly builds needs less on a
+# free machine. Those of `api`, `features`, and `packages` are from a faster processor than the others. Those of `fuzz`, `twins-VERSION`,
+# and `without-uring-errors` are scaled from the parts that run the same scripts.
 
 # `with_seeds RANGE COMMAND...` moves a range such as 1..4 or 1.. to the seeds of this run, and gives it to the command as SEEDS.
 with_seeds() {
@@ -69,7 +69,7 @@ engine_parts() {
     part asan-fuzz changed 84 "All fuzz targets under AddressSanitizer, for ten seconds each" with SECONDS_EACH=10 fuzz_with_sanitizer
     part asan-fuzz-long more 25 "All fuzz targets under AddressSanitizer, for 30 seconds each" fuzz_with_sanitizer
     part asan-tests changed,more 99 "The tests of unsafe code under AddressSanitizer" .ci/sanitize
-    part fuzz evening 10 "All fuzz targets, for ten seconds each" with SECONDS_EACH=10 fuzz
+    part fuzz evening 15 "All fuzz targets, for ten seconds each" with SECONDS_EACH=10 fuzz
     part fuzz-1 more 18 "Half of the fuzz targets, for two minutes each" fuzz_half 1
     part fuzz-2 more 14 "Half of the fuzz targets, for two minutes each" fuzz_half 2
 
@@ -156,8 +156,8 @@ observer_parts() {
 }
 
 release_parts() {
-    part api evening 97 "The libraries keep the public API of the released commit" .ci/semver
-    part features evening 10 "Each crate compiles without features, and with each one alone" features
+    part api evening 19 "The libraries keep the public API of the released commit" .ci/semver
+    part features evening 6 "Each crate compiles without features, and with each one alone" features
     part platform-macos changed,more 3 "It compiles for macos, with tests and benches" .ci/platform macos --tests
     part platform-freebsd changed,more 8 "It compiles for freebsd, with tests and benches" .ci/platform freebsd --tests
     part platform-musl-x86_64 changed,more 11 "It compiles for musl-x86_64, with tests and benches" .ci/platform musl-x86_64 --tests
@@ -167,7 +167,7 @@ release_parts() {
     part platform-aarch64 changed,more 49 "Tests pass on ARM, under qemu" .ci/platform aarch64
     part platform-static rare 19 "The static program runs, and finds hosts by name" .ci/platform static
 
-    part packages evening 31 "Installs the last commit from its packages and from git" .ci/packages
+    part packages evening 16 "Installs the last commit from its packages and from git" .ci/packages
     part alerts evening 1 "The alert rules, in promtool" with INTEROP_ONLY=alerts operators/tests/interop/release 4.4.0
     part release-x86_64 evening 112 "Makes and uses the archive, the Debian package, and the image" release x86_64 archive package container
     part release-aarch64 rare 68 "Makes the release for ARM, and uses the archive under qemu" release aarch64 aarch64
