@@ -146,8 +146,8 @@ lint_workspace() {
 # `lint_other_workspace FOLDER`. A check links nothing, so it needs no C compiler.
 lint_other_workspace() (
     share_openssl
-    export CC=$PWD/.ci/preprocess-only CXX=true AR=true RUSTFLAGS="--cfg fuzzing" CARGO_PROFILE_DEV_DEBUG=0
-    local clippy=(cargo clippy --locked --manifest-path "$1/Cargo.toml" --target-dir "$TARGET_DIR/lint" --bins)
+    local clippy=(env "CC=$PWD/.ci/preprocess-only" CXX=true AR=true "RUSTFLAGS=--cfg fuzzing" CARGO_PROFILE_DEV_DEBUG=0)
+    clippy+=(cargo clippy --locked --manifest-path "$1/Cargo.toml" --target-dir "$TARGET_DIR/lint" --bins)
 
     # Cargo leaves out a target that needs a feature. The others must also compile without one.
     "${clippy[@]}" --all-features --examples -- -D warnings
