@@ -26,6 +26,17 @@ step() { printf '\n=== %s (%ss)\n' "$*" "$SECONDS"; }
 # `print_help SCRIPT` prints the comment at its top.
 print_help() { sed -n '2,/^[^#]/s/^# \{0,1\}//p' "$1"; }
 
+# Sets first_seed from SEEDS, for a script whose parts have their own counts of seeds. Each part sets SEEDS again.
+read_first_seed() {
+    if ! [[ ${SEEDS:-0..} =~ ^(0|[1-9][0-9]{0,8})\.\.$ ]]; then
+        echo "SEEDS: '$SEEDS' is not a range without an end, such as 1000..; each part has its own count. The number may have nine digits" >&2
+        exit 2
+    fi
+    # shellcheck disable=SC2034 # The caller reads it.
+    first_seed=${BASH_REMATCH[1]}
+    unset SEEDS
+}
+
 # Ends a check that has found a fault.
 failed() {
     echo "failed: $*" >&2

@@ -65,7 +65,6 @@ fn a_member_that_upgrades_or_learns_its_cluster_id_has_the_old_state_or_the_new_
 #[test]
 fn random_histories_keep_what_was_acknowledged() {
     let seed = first_seed(u64::from(std::process::id()));
-    println!("SEEDS={seed}");
     let mut tally = Tally::default();
     let violation = sample(0..20).find_map(|history| random::history(seed, history, &mut tally));
     expect_none("random histories", &tally, violation);

@@ -29,9 +29,9 @@ pub fn each_seed(default: Range<u64>) -> impl Iterator<Item = u64> {
     seeds(default).inspect(|seed| println!("SEEDS={seed}"))
 }
 
-/// As [`seeds`], for a test that needs only one.
+/// As [`each_seed`], for a test that needs only one.
 pub fn first_seed(default: u64) -> u64 {
-    seeds(default..default.saturating_add(1)).start
+    each_seed(default..default.saturating_add(1)).next().expect("no range of seeds is empty")
 }
 
 fn parse(text: &str, default_count: u64) -> Option<Range<u64>> {

@@ -58,7 +58,7 @@ fn live(node: &mut Node, random: &mut fastrand::Rng, acknowledged: &mut Acknowle
 fn kill_again_and_again(way: Way) {
     let kills = number("KRAFTLOG_KILLS").unwrap_or(KILLS_DEFAULT);
     let seed = seed();
-    println!("{way:?}: {kills} kills, SEEDS={seed}");
+    println!("{way:?}: {kills} kills");
     let mut random = fastrand::Rng::with_seed(seed);
     let mut killed_while: BTreeMap<String, u64> = BTreeMap::new();
     let (mut appends, mut checkpoints, mut recovered) = (0, 0, 0);

@@ -10,8 +10,6 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::Duration;
 
-pub(crate) use kraftlog_tests::seeds::seeds as wanted_seeds;
-
 pub(crate) const ID: &str = "Jk01gj4RQRegVl2GLqYuTg";
 pub(crate) const OTHER_ID: &str = "UxKV8_q9Td6gUtqlso_yHw";
 pub(crate) const DIR_A: &str = "Y0_TxaqAQb2tTuW2MXphaA";

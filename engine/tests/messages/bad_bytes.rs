@@ -36,7 +36,6 @@ fn a_huge_length_at_any_place_allocates_little() {
 
 #[test]
 fn random_changes_allocate_little() {
-    println!("SEEDS={}", seed());
     let mut rng = fastrand::Rng::with_seed(seed());
     let mut outcomes = [0; 2];
 

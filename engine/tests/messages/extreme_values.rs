@@ -122,7 +122,7 @@ fn explore<M: Message>(step: Step, make: fn(&Scene) -> M, deliver: fn(&mut Scene
     cases.extend((0..RANDOM_CASES).map(|_| rng.choose_multiple(&changes, 3)));
 
     for case in cases {
-        println!("SEEDS={}, {step:?}: {case:?}", seed());
+        println!("{step:?}: {case:?}");
         let mut scene = Scene::new(step);
         check_memory(|| {
             deliver(&mut scene, changed(&case).unwrap());

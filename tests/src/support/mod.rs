@@ -57,7 +57,7 @@ pub fn run_on(way: Way, test: fn(&Place)) {
 pub fn run_on_sim(test: fn(&Place)) {
     let seed = seed();
     for latency in [Latency::None, Latency::Between(1, 200)] {
-        println!("SEEDS={seed}, latency {latency:?}");
+        println!("latency {latency:?}");
         let place = Place::simulated(seed, latency);
         test(&place);
         place.run_until_idle();

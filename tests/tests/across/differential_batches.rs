@@ -18,7 +18,6 @@ use std::hash::{BuildHasher as _, RandomState};
 /// A runner whose cases depend only on the printed seed.
 fn runner() -> TestRunner {
     let seed = first_seed(RandomState::new().hash_one("seed"));
-    println!("SEEDS={seed}");
     let mut bytes = [0; 32];
     bytes[..8].copy_from_slice(&seed.to_be_bytes());
     let config = Config { failure_persistence: None, ..Config::default() };

@@ -32,7 +32,6 @@ const CASES: u32 = 4096;
 /// A runner whose cases depend only on the printed seed.
 fn runner() -> TestRunner {
     let seed = first_seed(RandomState::new().hash_one("seed"));
-    println!("SEEDS={seed}");
     let mut bytes = [0; 32];
     bytes[..8].copy_from_slice(&seed.to_be_bytes());
     // The printed seed is sufficient to repeat a failure, so no regression file is needed.

@@ -79,7 +79,6 @@
 //! | variable | meaning |
 //! | --- | --- |
 //! | `SEEDS` | one seed, or a range such as `0..10000`. Property 6 plays its first quarter |
-//! | `KRAFTLOG_BIN` | the binary, if not that of this build |
 //! | `AGREEMENT_KEEP` | a directory that gets, for the first seed of each broken rule, the files after the events and all output |
 //! | `AGREEMENT_RESCUED` | a directory that gets one result of each round that has one, for `operators/tests/start/rescued` |
 
@@ -101,8 +100,8 @@ mod truth;
 mod unusual;
 mod wording;
 
-use crate::support::{binary, wanted_seeds};
 use advice::Rescued;
+use kraftlog_tests::seeds::seeds;
 use round::{COPY, NODE, Round, Story};
 use seeds::Violations;
 use statements::{Report, Statements, has_warning};
@@ -111,24 +110,23 @@ use std::path::Path;
 
 #[test]
 fn commands_agree_about_damage_and_their_advice_loses_no_record() {
-    check_stories(wanted_seeds(0..30), Story::of, "");
+    check_stories(seeds(0..30), Story::of, "");
 }
 
 #[test]
 fn what_is_unusual_is_not_called_damaged_and_hides_no_damage() {
-    check_stories(seeds::first_quarter(wanted_seeds(0..40)), Story::with_unusual, "unusual-");
+    check_stories(seeds::first_quarter(seeds(0..40)), Story::with_unusual, "unusual-");
 }
 
 /// Otherwise a warning that a directory always gets could hide that a command misses its damage.
 #[test]
 fn every_real_directory_is_sound_and_gets_no_warning() {
-    let binary = binary();
     for origin in truth::ORIGINS.iter() {
         let (mut story, root) = (Story::without_events(origin), tempfile::tempdir().unwrap());
         story.node.trim_indexes();
         story.copy.trim_indexes();
         let root = root.path().canonicalize().unwrap();
-        let mut round = Round::new(&binary, &story, &root);
+        let mut round = Round::new(&story, &root);
         assert!(round.own.sign.is_none() && round.own.reach == origin.end, "{}", origin.name);
         let said = Statements::collect(&mut round);
         said.check(&mut round);
@@ -141,15 +139,13 @@ fn every_real_directory_is_sound_and_gets_no_warning() {
 
 /// In `AGREEMENT_KEEP`, the directory of a round has `prefix` and its seed as its name.
 fn check_stories(seeds: Range<u64>, story_of: fn(u64) -> Story, prefix: &str) {
-    let binary = binary();
-
     seeds::check(
         seeds,
-        |seed| play(&binary, &story_of(seed), seed),
+        |seed| play(&story_of(seed), seed),
         |seed| {
             let story = story_of(seed);
             if let Some(kept) = std::env::var_os("AGREEMENT_KEEP") {
-                keep(&binary, &story, &Path::new(&kept).join(format!("{prefix}{seed}")));
+                keep(&story, &Path::new(&kept).join(format!("{prefix}{seed}")));
             }
             story.events
         },
@@ -157,10 +153,10 @@ fn check_stories(seeds: Range<u64>, story_of: fn(u64) -> Story, prefix: &str) {
 }
 
 /// Returns the first command that broke each rule.
-fn play(binary: &Path, story: &Story, seed: u64) -> Violations {
+fn play(story: &Story, seed: u64) -> Violations {
     let root = tempfile::tempdir().unwrap();
     let root = root.path().canonicalize().unwrap();
-    let mut round = Round::new(binary, story, &root);
+    let mut round = Round::new(story, &root);
     let rescued = run_commands(&mut round);
 
     // No Kafka of today starts on unknown records.
@@ -187,11 +183,11 @@ fn run_commands(round: &mut Round<'_>) -> Vec<Rescued> {
 }
 
 /// Plays a round again in `dir`, and leaves the files as they were after the events.
-fn keep(binary: &Path, story: &Story, dir: &Path) {
+fn keep(story: &Story, dir: &Path) {
     files::remove(dir);
     std::fs::create_dir_all(dir).unwrap();
     let dir = dir.canonicalize().unwrap();
-    let mut round = Round::new(binary, story, &dir);
+    let mut round = Round::new(story, &dir);
     run_commands(&mut round);
     round.reset();
     std::fs::write(dir.join("transcript"), format!("{}\n\n{}", story.events.join("\n"), round.transcript))

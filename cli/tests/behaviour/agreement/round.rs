@@ -9,10 +9,10 @@ use super::seeds::Violations;
 use super::truth::{ORIGINS, Origin, Role};
 use super::unusual::Unusual;
 use super::wording;
+use crate::support::kraftlog;
 use kraftlog_tests::fixtures::PART_DIR;
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 /// The directory of the node, a copy of its log, and the empty directory of a new controller.
 pub(super) const NODE: &str = "node";
@@ -134,7 +134,6 @@ fn pick_origin(dice: &mut Dice) -> &'static Origin {
 }
 
 pub(super) struct Round<'a> {
-    pub(super) binary: &'a Path,
     pub(super) story: &'a Story,
     root: &'a Path,
     /// Of the node and the copy after the events.
@@ -146,10 +145,10 @@ pub(super) struct Round<'a> {
 
 impl<'a> Round<'a> {
     /// `root` is an empty directory without links in its path.
-    pub(super) fn new(binary: &'a Path, story: &'a Story, root: &'a Path) -> Round<'a> {
+    pub(super) fn new(story: &'a Story, root: &'a Path) -> Round<'a> {
         let [own, other] = [&story.node, &story.copy].map(|one| Evidence::of(&one.dir, &one.origin));
         let (violations, transcript) = Default::default();
-        let round = Round { binary, story, root, own, other, violations, transcript };
+        let round = Round { story, root, own, other, violations, transcript };
         let origin = &story.node.origin;
         round.configure(NODE_CONFIG, NODE, origin.is_static());
         round.configure(NEW_CONFIG, NEW, false);
@@ -205,7 +204,7 @@ impl<'a> Round<'a> {
     }
 
     pub(super) fn run(&mut self, args: &[&str]) -> Said {
-        let said = Said::of(Command::new(self.binary), self.root, args);
+        let said = Said::of(kraftlog(), self.root, args);
         let code = said.code;
         self.transcript += &format!("$ kraftlog {}\n{}{}exit {code}\n\n", said.command, said.out, said.err);
         self.forbid(!(0..=5).contains(&code), &said, "0: a command crashes");

@@ -57,7 +57,7 @@ impl Step {
     /// Those that stand on a line of their own with the path of the program, and those in backticks.
     pub(super) fn printed_by(round: &Round<'_>, said: &Said) -> Vec<Step> {
         let texts = said.texts();
-        let program = format!("{} ", shlex::try_quote(round.binary.to_str().unwrap()).unwrap());
+        let program = format!("{} ", shlex::try_quote(env!("CARGO_BIN_EXE_kraftlog")).unwrap());
         let commands = texts.iter().flat_map(|text| {
             let quoted = text.split('`').skip(1).step_by(2).filter_map(|part| part.strip_prefix("kraftlog "));
             quoted.chain(text.split_once(&program).map(|(_, command)| command))

@@ -3,8 +3,8 @@
 use super::cluster::*;
 use super::deleted_topic::topic;
 use super::repetition::{ONE_DAY, SCRIPT, THIRTY_DAYS, assert_script_sets, restore};
-use crate::support::wanted_seeds;
 use kraftlog_codecs::metadata::{NoOpRecord, RemoveTopicRecord};
+use kraftlog_tests::seeds::each_seed;
 
 /// What has happened in `backup` after its retention of 30 days.
 #[derive(Debug, Clone, Copy)]
@@ -187,8 +187,7 @@ fn no_random_series_of_restores_shortens_a_retention_without_a_warning() {
     const COMPARED: [&str; 4] = ["", "--from backup", "--from backup", "--from report.json"];
     const OPTIONS: [&str; 6] = ["", "", "--at 6", "--at 7", "--undelete audit", "--drop-expired"];
 
-    for seed in wanted_seeds(0..12) {
-        println!("SEEDS={seed}");
+    for seed in each_seed(0..12) {
         let mut random = fastrand::Rng::with_seed(seed);
         let afterwards = random
             .choice([Afterwards::Nothing, Afterwards::Deletion, Afterwards::Cleaning, Afterwards::Snapshot])

@@ -78,7 +78,6 @@ on_every_backend! {
 
     fn random_short_files_made_open_panic_or_hang(place: &Place) {
         let seed = crate::support::seed();
-        println!("SEEDS={seed}");
         let mut random = seed;
         for len in 1..=60usize {
             let mut bytes = vec![0; len];

@@ -191,7 +191,6 @@ fn every_reader_refuses_a_kraft_version_that_only_a_newer_build_knows() {
 #[test]
 fn random_changes_are_errors_or_harmless_and_both_readers_agree() {
     let seed = crate::support::seed();
-    println!("SEEDS={seed}");
     let mut state = seed;
     let mut random = move |below: usize| {
         state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);

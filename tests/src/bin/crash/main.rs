@@ -268,7 +268,7 @@ fn find_mistakes(threads: usize) -> ExitCode {
 
 fn parse(mut words: impl Iterator<Item = String>) -> Result<Args, String> {
     let mut args = Args {
-        seed: kraftlog_tests::seeds::first_seed(1),
+        seed: kraftlog_tests::seeds::seeds(1..2).start,
         seconds: 60,
         threads: std::thread::available_parallelism().map_or(1, usize::from),
         exhaustive: false,

@@ -63,7 +63,6 @@ fn bits(disk: &SimDisk) -> Vec<Bit> {
         return all;
     }
     let seed = crate::seeds::first_seed(1);
-    println!("SEEDS={seed}");
     let mut rng = fastrand::Rng::with_seed(seed);
     [all, uncovered, at_borders].into_iter().flat_map(|bits| rng.choose_multiple(bits, SAMPLE / 3)).collect()
 }

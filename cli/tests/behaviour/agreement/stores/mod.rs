@@ -16,8 +16,8 @@ use super::dice::Dice;
 use super::said::Said;
 use super::seeds::{self, Violations};
 use crate::backup::SECRET;
-use crate::support::{DYNAMIC, Place, binary, wanted_seeds};
-use std::process::Command;
+use crate::support::{DYNAMIC, Place, kraftlog};
+use kraftlog_tests::seeds::seeds;
 use story::{CAPTURES, Manifest, Store, Story};
 
 const STORES: [&str; 2] = ["one", "two"];
@@ -45,7 +45,7 @@ struct Round {
 
 #[test]
 fn commands_agree_about_damaged_backups_alone_and_beside_others() {
-    seeds::check(wanted_seeds(0..40), play, |seed| Story::of(&mut Dice(seed)).events);
+    seeds::check(seeds(0..40), play, |seed| Story::of(&mut Dice(seed)).events);
 }
 
 fn play(seed: u64) -> Violations {
@@ -166,7 +166,7 @@ impl Round {
     /// The words of `line` are the arguments.
     fn run(&mut self, line: &str) -> Said {
         let scratch = self.place.path("scratch");
-        let mut command = Command::new(binary());
+        let mut command = kraftlog();
         command.env("TMPDIR", &scratch);
 
         // The shell takes all after the source for a command of its own.

@@ -13,7 +13,7 @@
 //! `access` and `records` allow an effect after an item that concerns the topic, if the plan has marked that item with this effect. A mark
 //! whose text has the condition `allow.everyone.if.no.acl.found` counts only with that setting.
 //!
-//! `SEEDS` is one seed, or a range such as `0..200`. `KRAFTLOG_BIN` names another binary.
+//! `SEEDS` is one seed, or a range such as `0..200`.
 
 mod access;
 mod dice;
@@ -22,7 +22,7 @@ mod records;
 mod round;
 mod state;
 
-use crate::support::wanted_seeds;
+use kraftlog_tests::seeds::seeds;
 use round::{Counts, Round};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -35,7 +35,7 @@ const SEEDS_SHOWN_MAX: usize = 8;
 
 #[test]
 fn a_revert_has_only_the_effects_that_its_plan_shows() {
-    let seeds = wanted_seeds(QUICK_SEEDS);
+    let seeds = seeds(QUICK_SEEDS);
     let mut counts = Counts::default();
     let mut broken = BTreeMap::<&str, Vec<(u64, String)>>::new();
 

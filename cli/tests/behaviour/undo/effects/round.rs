@@ -6,11 +6,10 @@ use super::plan::{CLOSES_ACCESS, KEEPS_LESS, Mark, OPENS_ACCESS, Plan};
 use super::records;
 use super::state::{self, Change, State};
 use crate::observe::quorum::quorum;
-use crate::support::{Place, Ran, binary};
+use crate::support::{Place, Ran, kraftlog};
 use kraftlog_image::Image;
 use kraftlog_tests::leader::{OnlyVoter, Trouble};
 use std::collections::BTreeMap;
-use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 
@@ -87,7 +86,7 @@ impl Round<'_> {
         let at = (self.earlier.provenance().end_offset - 1).to_string();
         let arguments = self.dice.arguments();
 
-        let mut command = Command::new(binary());
+        let mut command = kraftlog();
         command
             .args(["revert", "leader", "-c", "F", "--output", "json", "--at", &at])
             .args(arguments.split(' '));
