@@ -6,7 +6,7 @@
 use crate::draft::Effect;
 use crate::error::Conflict;
 use crate::image::{Image, Provenance};
-use crate::incomplete::{Incomplete, Missing};
+use crate::incomplete::Missing;
 use crate::prefetch::WINDOW;
 use crate::topic_editor::TopicEditor;
 use crate::undo::Undo;
@@ -27,10 +27,10 @@ pub struct Editor {
 pub enum Refused {
     /// A record does not fit the state.
     Conflict(Conflict),
-    /// The image would lack something of a record.
-    Incomplete(Incomplete),
-    /// The caller's rules refuse the record with this index, for this reason.
-    ByRules(usize, String),
+    /// The image would lack this of a record.
+    Incomplete(Missing),
+    /// The caller's rules refuse a record, for this reason.
+    ByRules(String),
 }
 
 impl Editor {
@@ -54,12 +54,12 @@ impl Editor {
     /// the state before it. The topics of that state may lack the records of this step.
     ///
     /// # Errors
-    /// [`Refused`].
+    /// The index of the first record that is [`Refused`], and why.
     pub fn apply<'a>(
         &mut self,
         values: impl ExactSizeIterator<Item = &'a [u8]> + Clone,
         mut rules: impl FnMut(&Image, &MetadataRecord<'_>) -> Result<(), String>,
-    ) -> Result<(), Refused> {
+    ) -> Result<(), (usize, Refused)> {
         let (count, mut ahead, mut undo) = (values.len(), values.clone(), Undo::default());
 
         let applied = values.enumerate().try_for_each(|(index, value)| {
@@ -67,7 +67,8 @@ impl Editor {
             if index % WINDOW == 0 && !is_last {
                 self.prefetch(&mut ahead);
             }
-            self.apply_one(index, value, (!is_last).then_some(&mut undo), &mut rules)
+            self.apply_one(value, (!is_last).then_some(&mut undo), &mut rules)
+                .map_err(|refused| (index, refused))
         });
 
         let state = Arc::make_mut(&mut self.image.state);
@@ -86,14 +87,12 @@ impl Editor {
 
     fn apply_one(
         &mut self,
-        index: usize,
         value: &[u8],
         mut undo: Option<&mut Undo>,
         rules: &mut dyn FnMut(&Image, &MetadataRecord<'_>) -> Result<(), String>,
     ) -> Result<(), Refused> {
-        let by_rules = |reason| Refused::ByRules(index, reason);
         let changed = with_change(value, |change| {
-            rules(&self.image, &(*change).into()).map_err(by_rules)?;
+            rules(&self.image, &(*change).into()).map_err(Refused::ByRules)?;
             self.change(change, undo.as_deref_mut()).map_err(Refused::Conflict)
         });
         if let Some(changed) = changed {
@@ -102,12 +101,10 @@ impl Editor {
 
         let decoded = MetadataRecord::decode(value);
         let record = &decoded.as_ref().map_err(|cause| Refused::Conflict((*cause).into()))?.record;
-        rules(&self.image, record).map_err(by_rules)?;
+        rules(&self.image, record).map_err(Refused::ByRules)?;
 
-        let offset = self.image.provenance.end_offset.saturating_add_unsigned(index as u64);
-        let lacks = |missing| Refused::Incomplete(Incomplete { offset, missing });
         if let Some(missing) = Missing::of(record) {
-            return Err(lacks(missing));
+            return Err(Refused::Incomplete(missing));
         }
 
         let state = Arc::make_mut(&mut self.image.state);
@@ -116,7 +113,7 @@ impl Editor {
         }
         match state.apply(&mut self.topics, record).map_err(Refused::Conflict)? {
             Effect::Applied | Effect::ReplacedConfig(_) => Ok(()),
-            Effect::LeftOut(missing) => Err(lacks(missing)),
+            Effect::LeftOut(missing) => Err(Refused::Incomplete(missing)),
             Effect::Marker(_) => unreachable!("a step has no marker"),
         }
     }

@@ -7,22 +7,34 @@ use std::fmt;
 
 /// Any error of the engine. `?` converts the others into it, and [`kind`](EngineError::kind) says what to do.
 ///
-/// Its text and its `source` are those of the error inside. `{:#}` also prints the causes, and so does `Debug`, which is what a `main`
-/// function shows.
+/// Its text and its `source` are those of the error inside, after the [`record_index`](EngineError::record_index) if there is one.
+/// `{:#}` also prints the causes, and so does `Debug`, which is what a `main` function shows.
 pub struct EngineError {
     kind: ErrorKind,
+    record_index: Option<usize>,
     inner: Box<dyn Error + Send + Sync>,
 }
 
 impl EngineError {
     /// Wraps an error of your own, such as a timeout of your network.
     pub fn new(kind: ErrorKind, error: impl Into<Box<dyn Error + Send + Sync>>) -> EngineError {
-        EngineError { kind, inner: error.into() }
+        EngineError { kind, record_index: None, inner: error.into() }
     }
 
     /// What the caller can do.
     pub fn kind(&self) -> ErrorKind {
         self.kind
+    }
+
+    /// Which record of an append has caused a `QuorumError::Conflict` or `QuorumError::NotUnderstood`. The first
+    /// has index 0. The other refusals of one record have a field `index`.
+    pub fn record_index(&self) -> Option<usize> {
+        self.record_index
+    }
+
+    #[cfg(feature = "loader")]
+    pub(crate) fn about_record(self, index: usize) -> EngineError {
+        EngineError { record_index: Some(index), ..self }
     }
 
     /// The error inside, if it has this type.
@@ -33,6 +45,9 @@ impl EngineError {
 
 impl fmt::Display for EngineError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(index) = self.record_index {
+            write!(f, "record {index} of this append: ")?;
+        }
         write!(f, "{}", self.inner)?;
         if f.alternate() {
             for cause in std::iter::successors(self.source(), |cause| (*cause).source()) {

@@ -5,7 +5,7 @@ pub use crate::format::{FormatRequest, format};
 pub use crate::node::NodeConfig;
 pub use crate::quorum::{
     Answer, BeginEpochRequest, Cluster, Commit, EndEpochRequest, Event, FetchReply, FetchRequest, Follower,
-    Leadership, Member, Refusal, Subscription, VoteRequest, Wanted,
+    Leadership, Member, NewRecords, Refusal, Subscription, VoteRequest, Wanted,
 };
 pub use crate::values::election::{Election, ReplicaKey};
 pub use crate::values::error::ErrorKind;

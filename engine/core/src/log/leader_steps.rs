@@ -53,10 +53,20 @@ impl MetadataLog {
 
     /// Unlike a share that must fit, this one does not depend on its size. So small appends cannot keep a
     /// large one out.
-    pub(crate) fn take_share_unless_full(&self, bytes: usize) -> Result<Share, AppendError> {
+    ///
+    /// The lane gives shares back a moment after their records are durable. So the queue can still look full
+    /// when the leader has room again.
+    pub(crate) fn take_share_unless_full(
+        &self,
+        bytes: usize,
+        has_room: impl FnOnce() -> bool,
+    ) -> Result<Share, AppendError> {
         let budget = &self.shared().budget;
-        let full = || AppendError::QueueFull { waiting: budget.used(), limit: budget.limit() };
-        budget.try_take_beyond(bytes).ok_or_else(full)
+        match budget.try_take_beyond(bytes) {
+            Some(share) => Ok(share),
+            None if has_room() => Ok(budget.take_anyway(bytes)),
+            None => Err(AppendError::QueueFull { waiting: budget.used(), limit: budget.limit() }),
+        }
     }
 
     /// True if a committed record of this epoch ends at `end`.

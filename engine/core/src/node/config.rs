@@ -267,7 +267,7 @@ impl NodeConfig {
     }
 
     /// Returns `metadata.max.idle.interval.ms`: the active controller appends a NoOpRecord when it has appended nothing for
-    /// this time. 0 means never. This crate does not do it, because only the node knows that it is the active controller.
+    /// this time. 0 means never. `Member::run` does it after `MemberBuilder::no_op_records`.
     pub fn idle_interval_ms(&self) -> i32 {
         self.idle_interval_ms
     }

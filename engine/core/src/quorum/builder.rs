@@ -7,6 +7,7 @@ use crate::values::config::LogConfig;
 use kraftlog_io::{BackendChoice, BackendReport, LocalExecutor, Rt};
 use std::fmt;
 use std::sync::Arc;
+use std::time::Duration;
 
 /// Collects the options of a start; see [`Member::builder`].
 #[derive(Clone)]
@@ -16,6 +17,7 @@ pub struct MemberBuilder {
     options: StartOptions,
     log_options: LogConfig,
     runtime: Option<(Arc<dyn Rt>, BackendReport)>,
+    no_op_interval: Option<Duration>,
 }
 
 impl Member {
@@ -47,7 +49,13 @@ impl Member {
     /// ```
     pub fn builder(config: NodeConfig) -> MemberBuilder {
         let log_options = config.log_config();
-        MemberBuilder { config, options: StartOptions::default(), log_options, runtime: None }
+        MemberBuilder {
+            config,
+            options: StartOptions::default(),
+            log_options,
+            runtime: None,
+            no_op_interval: None,
+        }
     }
 }
 
@@ -84,6 +92,17 @@ impl MemberBuilder {
         self
     }
 
+    /// Lets [`Member::run`] append a `NoOpRecord` after each `metadata.max.idle.interval.ms`, by default 500 ms, in
+    /// which this node has led without an append. With that setting at 0, it appends none.
+    ///
+    /// Kafka's controllers write these records, too. Without them, the brokers of an idle cluster report a growing lag,
+    /// and its backups count as too old.
+    pub fn no_op_records(mut self) -> MemberBuilder {
+        let interval = Duration::from_millis(self.config.idle_interval_ms().unsigned_abs().into());
+        self.no_op_interval = Some(interval).filter(|interval| !interval.is_zero());
+        self
+    }
+
     /// Starts the node, as [`Member::start`] does.
     ///
     /// # Errors
@@ -93,7 +112,7 @@ impl MemberBuilder {
             Some((rt, report)) => Node::start_with_rt(self.config, self.options, rt, report).await?,
             None => Node::start_with(self.config, self.options).await?,
         };
-        let member = Member::open(&node, self.log_options).await?;
+        let member = Member::open_with(&node, self.log_options, self.no_op_interval).await?;
 
         *member.inner.node.lock() = Some(node);
         Ok(member)

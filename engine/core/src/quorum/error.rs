@@ -108,7 +108,7 @@ pub enum QuorumError {
     #[non_exhaustive]
     NotActive { epoch: Epoch },
     #[error(
-        "a record does not fit the state of the cluster, so nothing was appended; compare it with `Leadership::image`"
+        "the record does not fit the state of the cluster, so nothing was appended; compare it with `Leadership::image`"
     )]
     Conflict(#[source] kraftlog_image::Conflict),
     #[error(
@@ -126,9 +126,7 @@ pub enum QuorumError {
     )]
     #[non_exhaustive]
     NotInVersion { index: usize, version: MetadataVersion },
-    #[error(
-        "this build cannot check records against the state of the cluster ({reason}); use a newer build, or let another node lead"
-    )]
+    #[error("this build cannot check records against the state of the cluster: {reason}")]
     #[non_exhaustive]
     NotUnderstood { reason: String },
     #[error(
@@ -253,6 +251,18 @@ pub enum QuorumError {
     )]
     #[non_exhaustive]
     LevelNotSupported { node: NodeId, feature: &'static str, level: i16 },
+    #[error(
+        "the outcome of this write is unknown, because this node cannot wait for its commit any more; read from the next leader before you repeat it"
+    )]
+    #[non_exhaustive]
+    OutcomeUnknown {
+        #[source]
+        cause: Arc<EngineError>,
+    },
+    #[error(
+        "the closure of a `write` has called its own leadership, which has changed nothing; use the image and the records that the closure gets"
+    )]
+    InsideWrite,
 }
 
 impl QuorumError {
@@ -265,6 +275,7 @@ impl QuorumError {
             | E::HandingOver { .. }
             | E::LeaderCannotStore { .. }
             | E::MajorityCannotStore { .. } => ErrorKind::LeadershipEnded,
+            E::OutcomeUnknown { .. } => ErrorKind::OutcomeUnknown,
             E::Failed { error, .. } => error.kind(),
             E::Campaigning
             | E::NoLeader
@@ -284,6 +295,7 @@ impl QuorumError {
             | E::AheadOfLeader { .. }
             | E::TooFewLeft { .. } => ErrorKind::Retry,
             E::OtherRequest { .. }
+            | E::InsideWrite
             | E::TransactionMarker { .. }
             | E::WrongEndpoints { .. }
             | E::NoDirectory { .. } => ErrorKind::Invalid,

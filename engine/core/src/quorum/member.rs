@@ -29,7 +29,7 @@ use std::time::Duration;
 /// A voter or an observer of a quorum, with its open log and its loader.
 ///
 /// [`start`](Member::start) it, let it [`run`](Member::run), and pass it the requests that it must
-/// [`answer`](Member::answer). Append with its [`leadership`](Member::leadership), and read from its
+/// [`answer`](Member::answer). Write with its [`leadership`](Member::leadership), and read from its
 /// [`loader`](Member::loader).
 ///
 /// Clones share it, and any of its calls may run at the same time. You can drop each future: a vote or an epoch may then be stored
@@ -44,6 +44,8 @@ pub(super) struct Inner {
     config: NodeConfig,
     /// Those of `config`. If they are invalid, `run` refuses them, and these are the defaults.
     pub(super) timers: Timers,
+    /// How often `run` appends a NoOpRecord as an idle leader, if it does.
+    pub(super) no_op_interval: Option<Duration>,
     pub(super) fetch_limits: FetchLimits,
     pub(super) cluster_id: ClusterId,
     /// Weak, because it holds the locks of the directories.
@@ -81,6 +83,14 @@ impl Member {
     /// # Errors
     /// Those of [`MetadataLog::open`] and [`Loader::start`].
     pub async fn open(node: &Node, options: LogConfig) -> Result<Member, EngineError> {
+        Member::open_with(node, options, None).await
+    }
+
+    pub(super) async fn open_with(
+        node: &Node,
+        options: LogConfig,
+        no_op_interval: Option<Duration>,
+    ) -> Result<Member, EngineError> {
         let LogConfig { role, node_id, cluster_id, static_voters, .. } = node.log_config();
         let options = LogConfig { role, node_id, cluster_id, static_voters, ..options };
         let (log, report) = MetadataLog::open(node.metadata_dir(), options).await?;
@@ -95,6 +105,7 @@ impl Member {
             key: ReplicaKey { id: config.node_id(), directory_id },
             static_voters: Arc::new(config.static_voters().iter().map(|voter| voter.id).collect()),
             timers: config.timers().unwrap_or_default(),
+            no_op_interval,
             fetch_limits: config.fetch_limits(),
             config,
             cluster_id: node.cluster_id().clone(),

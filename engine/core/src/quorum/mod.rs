@@ -3,7 +3,7 @@
 //! | type | use |
 //! | --- | --- |
 //! | [`Member`] | A started node. Let it [`run`](Member::run), and [`answer`](Member::answer) each request. |
-//! | [`Leadership`] | While the node leads: appends, linearizable reads, and changes of the voters. |
+//! | [`Leadership`] | While the node leads: linearizable [writes](Leadership::write) and reads, and changes of the voters. |
 //! | [`Subscription`] | The committed records, on any node. |
 //!
 //! [`Follower`] and [`Member::campaign`] are steps of `run`. Only a loop of your own needs them. The
@@ -19,7 +19,7 @@
 //! socket of its own. Epoch, vote, voters, and offsets are those of the log.
 
 // It takes no lock of the log itself: `log/leader_steps.rs` and `log/member_steps.rs` have the steps for that.
-// A leadership may call the log while it has locked its phase, its checks, or the setbacks.
+// A leadership may call the log while it has locked its draft, its checks, or the setbacks.
 
 mod builder;
 mod cluster_id;
@@ -42,6 +42,7 @@ pub use follower::subscription::{Event, Records, Subscription};
 pub use leader::leadership::Commit;
 #[doc(alias("leader handle"))]
 pub use leader::leadership::Leadership;
+pub use leader::writes::NewRecords;
 #[doc(alias("Raft node", "RawNode"))]
 pub use member::Member;
 pub use messages::{

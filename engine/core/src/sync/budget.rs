@@ -78,6 +78,13 @@ impl Budget {
         self.take_if(bytes, |state| state.used < self.limit)
     }
 
+    /// For a caller that has its own limit.
+    #[cfg(feature = "loader")]
+    pub(crate) fn take_anyway(self: &Arc<Budget>, bytes: usize) -> Share {
+        self.state.lock().used += bytes;
+        Share { budget: Arc::clone(self), bytes }
+    }
+
     fn take_if(self: &Arc<Budget>, bytes: usize, fits: impl FnOnce(&State) -> bool) -> Option<Share> {
         let mut state = self.state.lock();
         if state.is_closed {

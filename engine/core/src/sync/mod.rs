@@ -20,6 +20,8 @@ pub(crate) mod turn;
 
 #[cfg(not(all(test, loom)))]
 pub(crate) use parking_lot::Mutex;
+#[cfg(feature = "loader")]
+pub(crate) use parking_lot::{ReentrantMutex, ReentrantMutexGuard};
 #[cfg(not(all(test, loom)))]
 pub(crate) use std::sync::{
     OnceLock,

@@ -25,6 +25,8 @@ pub enum ErrorKind {
     Unsupported,
     /// The leadership is over. Records that were not committed yet may be committed by the next leader, or removed. Follow again.
     LeadershipEnded,
+    /// `Leadership::write` has appended its records, but cannot learn whether they will be committed. Read before you write them again.
+    OutcomeUnknown,
 }
 
 /// The log is fenced: a sync failed, its outcome is unknown, or another process has changed or removed its files. The first cause is

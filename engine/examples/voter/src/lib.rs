@@ -49,7 +49,8 @@ async fn run_node(config: Rc<Config>) -> Result<()> {
 
     // The log appends as a task of this runtime, through its ring. That suits a program without other file
     // calls, behind which an append would wait.
-    let mut builder = Member::builder(config.node.clone()).executor(LocalExecutor::tokio_uring());
+    let mut builder =
+        Member::builder(config.node.clone()).no_op_records().executor(LocalExecutor::tokio_uring());
     // A sandbox can allow the runtime, and deny what `Uring` needs. A helper thread then writes.
     if BackendReport::expected(".".as_ref(), BackendChoice::Uring).is_ok() {
         builder = builder.backend(BackendChoice::Uring);

@@ -9,15 +9,16 @@ use super::owners::Owners;
 use super::term::Term;
 use crate::bootstrap::{ReplayedState, metadata_version_upgrade};
 use crate::contents::backlog::Backlog;
+use crate::contents::log::Ends;
 use crate::contents::marks::Mark;
 use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
 use crate::values::error::ErrorKind;
 use crate::values::ids::Offset;
 use kraftlog_codecs::features::MetadataVersion;
-use kraftlog_codecs::metadata::MetadataRecord;
-use kraftlog_image::Image;
+use kraftlog_codecs::metadata::{MetadataRecord, NoOpRecord};
 use kraftlog_image::internal::{Editor, Refused};
+use kraftlog_image::{Image, Missing};
 
 /// Judges a record with the state before it.
 trait Rules: Fn(&Image, &Owners, &MetadataRecord<'_>) -> Result<(), String> {}
@@ -32,13 +33,22 @@ pub(super) struct Draft {
     replayed: ReplayedState,
     /// The end of this leader's last change of the voters. The log knows a change only when it is written.
     pub(super) voters_end: Offset,
-    pub(super) backlog: Backlog,
+    backlog: Backlog,
+}
+
+/// What must be true of the log for a leader to have room.
+#[derive(Clone, Copy)]
+pub(super) struct Room {
+    pub(super) committed: Offset,
+    /// The followers can commit a record before the sync of the leader, which alone frees the queue.
+    durable: Offset,
 }
 
 impl Draft {
     pub(super) fn new(image: Image, replayed: ReplayedState) -> Result<Draft, EngineError> {
         if let Some(incomplete) = image.incomplete() {
-            return Err(explain(Refused::Incomplete(incomplete)).into());
+            let reason = format!("{incomplete}. Until then, let another node lead");
+            return Err(QuorumError::NotUnderstood { reason }.into());
         }
         Ok(Draft {
             owners: Owners::of(&image),
@@ -57,13 +67,18 @@ impl Draft {
         self.replayed.metadata_version().expect("the activation has committed a metadata.version")
     }
 
-    /// Queues the records, and returns their end. After an error, either nothing has changed, or the term is over.
+    /// Queues the records, and returns their end. After an error, none of them takes effect, but the term may be over.
+    /// The next leader then aborts a transaction that has begun.
     pub(super) fn append(&mut self, term: &Term, mut records: Encoded) -> Result<Offset, EngineError> {
         // Another append can change the version while the caller encodes.
         if records.version() != self.version() {
             records = Encoded::reencode(self.version(), records.values())?;
         }
         self.queue(term, &records, controller_rules::check)
+    }
+
+    pub(super) fn append_no_op(&mut self, term: &Term) -> Result<Offset, EngineError> {
+        self.append(term, Encoded::new(self.version(), [NoOpRecord::default()])?)
     }
 
     /// As [`append`](Draft::append), for a metadata.version that the rules of a Kafka controller refuse.
@@ -91,7 +106,7 @@ impl Draft {
             self.apply(Some(&mut copy), records, &rules).and(Err(error))
         })?;
         let bytes = batches.iter().map(|batch| batch.bytes.len()).sum();
-        let mut share = term.log.take_share_unless_full(bytes)?;
+        let mut share = term.log.take_share_unless_full(bytes, || self.room(term).exists(term.log.ends()))?;
 
         // This is the last step that can refuse. The image changes here, so a later failure ends the term.
         self.apply(None, records, &rules)?;
@@ -107,8 +122,13 @@ impl Draft {
         Ok(self.end())
     }
 
+    pub(super) fn room(&self, term: &Term) -> Room {
+        let durable = self.backlog.end_for_room;
+        Room { committed: self.commit_for_room(term).max(durable), durable }
+    }
+
     /// The lowest high watermark with which the leader is below its limit of records that are not committed.
-    pub(super) fn commit_for_room(&self, term: &Term) -> Offset {
+    fn commit_for_room(&self, term: &Term) -> Offset {
         Offset(self.end().0.saturating_sub_unsigned(term.log.options().uncommitted_records_max - 1))
     }
 
@@ -134,7 +154,7 @@ impl Draft {
         });
 
         self.owners.settle(self.editor.image());
-        Ok(applied.map_err(explain)?)
+        applied.map_err(|(index, refused)| explain(index, refused))
     }
 
     fn replayed_after(&self, records: &Encoded) -> Result<ReplayedState, EngineError> {
@@ -156,10 +176,30 @@ impl Draft {
     }
 }
 
-fn explain(refused: Refused) -> QuorumError {
-    match refused {
-        Refused::Conflict(conflict) => QuorumError::Conflict(conflict),
-        Refused::Incomplete(reason) => QuorumError::NotUnderstood { reason: reason.to_string() },
-        Refused::ByRules(index, reason) => QuorumError::NotReplayable { index, reason },
+impl Room {
+    pub(super) fn exists(self, ends: Ends) -> bool {
+        ends.high_watermark >= self.committed && ends.durable_end >= self.durable
     }
+}
+
+fn explain(index: usize, refused: Refused) -> EngineError {
+    let error = match refused {
+        Refused::ByRules(reason) => return QuorumError::NotReplayable { index, reason }.into(),
+        Refused::Conflict(conflict) => QuorumError::Conflict(conflict),
+        Refused::Incomplete(missing) => QuorumError::NotUnderstood { reason: explain_unknown(missing) },
+    };
+    EngineError::from(error).about_record(index)
+}
+
+/// The text of `missing` is about a record in a log, which its reader cannot change any more.
+fn explain_unknown(missing: Missing) -> String {
+    let unknown = match missing {
+        Missing::Tag { api_key, tag } => format!("tagged field {tag} of record type {api_key}"),
+        Missing::Record { api_key, version } => format!("version {version} of record type {api_key}"),
+        other => return format!("the record {other}"),
+    };
+    format!(
+        "it does not know {unknown}, so nothing was appended; leave that out, and keep data of your own in a \
+         config. If a newer Kafka defines it, use a newer build"
+    )
 }

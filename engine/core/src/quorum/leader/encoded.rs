@@ -6,7 +6,7 @@ use crate::log::leader_batch::LeaderBatch;
 use crate::quorum::error::QuorumError;
 use crate::values::config::LogConfig;
 use kraftlog_codecs::batch::{HEADER_BYTES, data_record_bytes};
-use kraftlog_codecs::features::{METADATA_VERSION, MetadataVersion};
+use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion};
 use kraftlog_codecs::metadata::{BeginTransactionRecord, EndTransactionRecord, MetadataRecord, NoOpRecord};
 use std::ops::Range;
 
@@ -16,20 +16,33 @@ const INITIAL_BYTES: usize = 256;
 pub(super) struct Encoded {
     /// The metadata.version before the first record.
     version: MetadataVersion,
+    /// The one after the last record.
+    next_version: MetadataVersion,
+    /// A record sets the level of `kraft.version`.
+    pub(super) has_kraft_version: bool,
     bytes: Vec<u8>,
     /// The end of each record.
     ends: Vec<usize>,
 }
 
 impl Encoded {
-    /// Encodes each record for the metadata.version that is in force at its place.
+    pub(super) fn empty(version: MetadataVersion) -> Encoded {
+        Encoded {
+            version,
+            next_version: version,
+            has_kraft_version: false,
+            bytes: Vec::with_capacity(INITIAL_BYTES),
+            ends: Vec::new(),
+        }
+    }
+
     pub(super) fn new<'a>(
-        mut version: MetadataVersion,
+        version: MetadataVersion,
         records: impl IntoIterator<Item = impl Into<MetadataRecord<'a>>>,
     ) -> Result<Encoded, EngineError> {
-        let mut encoded = Encoded { version, bytes: Vec::with_capacity(INITIAL_BYTES), ends: Vec::new() };
+        let mut encoded = Encoded::empty(version);
         for record in records {
-            encoded.push(&record.into(), &mut version)?;
+            encoded.push(&record.into())?;
         }
         Ok(encoded)
     }
@@ -45,6 +58,10 @@ impl Encoded {
 
     pub(super) fn version(&self) -> MetadataVersion {
         self.version
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.ends.is_empty()
     }
 
     pub(super) fn values(&self) -> impl ExactSizeIterator<Item = &[u8]> + Clone {
@@ -81,22 +98,22 @@ impl Encoded {
         Ok(batches)
     }
 
-    fn push(
-        &mut self,
-        record: &MetadataRecord<'_>,
-        version: &mut MetadataVersion,
-    ) -> Result<(), EngineError> {
-        let Some(record_version) = record.version_at(*version) else {
-            return Err(QuorumError::NotInVersion { index: self.ends.len(), version: *version }.into());
+    /// Encodes a record for the metadata.version that is in force at its place. After an error, drop all records.
+    pub(super) fn push(&mut self, record: &MetadataRecord<'_>) -> Result<(), EngineError> {
+        let version = self.next_version;
+        let Some(record_version) = record.version_at(version) else {
+            return Err(QuorumError::NotInVersion { index: self.ends.len(), version }.into());
         };
         record.encode(record_version, &mut self.bytes)?;
         self.ends.push(self.bytes.len());
 
-        // The draft judges the new version later, under its lock.
-        if let MetadataRecord::FeatureLevel(feature) = record
-            && feature.name == METADATA_VERSION
-        {
-            *version = MetadataVersion(feature.feature_level);
+        if let MetadataRecord::FeatureLevel(feature) = record {
+            self.has_kraft_version |= feature.name == Feature::KRaftVersion.name();
+
+            // The draft judges the new version later, under its lock.
+            if feature.name == METADATA_VERSION {
+                self.next_version = MetadataVersion(feature.feature_level);
+            }
         }
         Ok(())
     }

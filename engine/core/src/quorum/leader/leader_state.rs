@@ -1,7 +1,7 @@
 //! What the clones of a leadership share. The member refers to it weakly, because it ends with the last
 //! clone.
 
-use super::draft::Draft;
+use super::draft_lock::DraftLock;
 use super::pauses::Pauses;
 use super::term::Term;
 use crate::contents::observed::Watch;
@@ -13,7 +13,7 @@ use std::time::Duration;
 
 pub(crate) struct LeaderState {
     pub(super) term: Term,
-    pub(super) phase: Mutex<Phase>,
+    pub(super) draft: DraftLock,
     pub(super) checks: Mutex<Checks>,
     pub(super) activation: futures_util::lock::Mutex<()>,
     /// After the end, the order of the successors is not known any more.
@@ -21,12 +21,6 @@ pub(crate) struct LeaderState {
     pub(super) pauses: Arc<Pauses>,
     /// With it, followers can fetch a batch during its sync.
     _watch: Watch,
-}
-
-pub(super) enum Phase {
-    Elected,
-    Active(Box<Draft>),
-    HandingOver,
 }
 
 /// What a leader remembers from one check to the next; see `quorum_check.rs`.
@@ -46,7 +40,7 @@ impl LeaderState {
         LeaderState {
             _watch: term.log.watch(),
             term,
-            phase: Mutex::new(Phase::Elected),
+            draft: DraftLock::new(),
             checks: Mutex::default(),
             activation: futures_util::lock::Mutex::new(()),
             resignation: OnceLock::new(),

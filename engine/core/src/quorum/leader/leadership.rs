@@ -1,8 +1,9 @@
-//! A leadership from its begin to its end, and its appends. `fetches.rs` counts for it, and `voter_changes.rs` has its other appends.
+//! A leadership from its begin to its end, and its appends. `fetches.rs` counts for it. `writes.rs` and `voter_changes.rs` have its other appends.
 
 use super::draft::Draft;
+use super::draft_lock::Phase;
 use super::encoded::Encoded;
-use super::leader_state::{Checks, LeaderState, Phase};
+use super::leader_state::{Checks, LeaderState};
 use super::pauses::Pauses;
 use super::term::Term;
 use crate::contents::replicas::{Replica, Replicas};
@@ -22,6 +23,9 @@ use std::pin::pin;
 use std::sync::Arc;
 
 /// The right to append in one epoch. Get it from [`Member::wait_for_leadership`]. Clones share it.
+///
+/// A controller needs [`write`](Leadership::write) and [`read`](Leadership::read). No async call blocks its thread while
+/// another thread appends. `append`, `image`, `update_voter`, and `upgrade_to_cluster_id_record` do.
 ///
 /// [`Member::run`] keeps a clone, and calls `activate`, `check_quorum`, and `hand_over`.
 ///
@@ -49,10 +53,10 @@ pub struct Commit {
 
 impl Member {
     /// The leadership of this node, if it accepts appends now. Otherwise, send your client to the leader of
-    /// the [`election`](Member::election), or let it try again.
+    /// the [`election`](Member::election), or let it try again. It never waits for an append.
     pub fn leadership(&self) -> Option<Leadership> {
         let leadership = self.lasting_leadership()?;
-        leadership.with_draft(|_| Ok(())).is_ok().then_some(leadership)
+        leadership.check_active().is_ok().then_some(leadership)
     }
 
     /// Waits until this node has a [`leadership`](Member::leadership). To get each one once, wait until it
@@ -122,19 +126,17 @@ impl Leadership {
     #[doc(alias("bootstrap", "KIP-1170"))]
     pub async fn activate(&self) -> Result<(), EngineError> {
         let _only_activation = self.inner.activation.lock().await;
-        if matches!(*self.inner.phase.lock(), Phase::Elected) {
+        if self.inner.draft.phase() == Phase::Elected {
             let draft = self.unless_ended(pin!(self.first_draft())).await?;
             let draft = draft.map_err(|error| self.term().end_after(error))?;
-            if let phase @ Phase::Elected = &mut *self.inner.phase.lock() {
-                *phase = Phase::Active(Box::new(draft));
-            }
+            self.inner.draft.activate(draft).await;
             self.member().inner.news.wake_all();
         }
-        self.with_draft(|_| Ok(()))
+        self.check_active()
     }
 
-    /// The state of the cluster with all records of this leader, **also those that are not committed yet**. Decide on the next records with
-    /// it. Answer clients with [`read`](Leadership::read).
+    /// The state of the cluster with all records of this leader, **also those that are not committed yet**. Tell a client nothing
+    /// from it, not even a refusal: use [`write`](Leadership::write) or [`read`](Leadership::read).
     ///
     /// The result never changes. Drop it before you append: while it exists, appends copy what they change.
     ///
@@ -144,7 +146,7 @@ impl Leadership {
     /// # Errors
     /// The leadership is not [active](Leadership::activate), or over.
     pub fn image(&self) -> Result<Image, EngineError> {
-        self.with_draft(|draft| Ok(draft.image().clone()))
+        self.with_draft_blocking(|draft| Ok(draft.image().clone()))
     }
 
     /// Queues records after those of all earlier calls. They take effect together or not at all: in one batch, or as a metadata transaction
@@ -154,6 +156,12 @@ impl Leadership {
     /// Nothing is durable on return. You need not wait for one [`Commit`] before the next append; appends that wait together share a sync,
     /// and small ones a batch. So an append can end inside a batch, and a loader or a subscription may report
     /// only a later offset.
+    ///
+    /// If the records depend on the state, or a client gets the refusal, use [`write`](Leadership::write).
+    ///
+    /// # Cost
+    /// The caller's thread encodes and checks the records. For a million, a release build needs about a second. That thread also blocks
+    /// while another one appends. So call a large append outside of your runtime's workers, for example in tokio's `spawn_blocking`.
     ///
     /// # Errors
     /// A record does not fit the [`image`](Leadership::image), such as a second topic with one name; a Kafka controller could not
@@ -166,9 +174,9 @@ impl Leadership {
         records: impl IntoIterator<Item = R>,
     ) -> Result<Commit, EngineError> {
         // The caller's iterator may ask for the image, so it runs outside of the lock.
-        let records = Encoded::new(self.with_draft(|draft| Ok(draft.version()))?, records)?;
+        let records = Encoded::new(self.with_draft_blocking(|draft| Ok(draft.version()))?, records)?;
 
-        let end = self.with_draft(|draft| draft.append(self.term(), records))?;
+        let end = self.with_draft_blocking(|draft| self.append_to(draft, records))?;
         Ok(self.commit_of(end))
     }
 
@@ -228,9 +236,13 @@ impl Leadership {
     /// # Cancel safety
     /// Appends stay refused. Call it again, or resign. [`Member::run`] resigns at its second check.
     pub async fn hand_over(&self, timer: impl Future<Output = ()>) -> EndEpochRequest {
-        *self.inner.phase.lock() = Phase::HandingOver;
+        self.inner.draft.begin_hand_over();
 
-        select(pin!(self.term().committed(self.term().log.queued_end())), pin!(timer)).await;
+        let all_committed = async {
+            self.inner.draft.released().await;
+            self.term().committed(self.term().log.queued_end()).await
+        };
+        select(pin!(all_committed), pin!(timer)).await;
         self.resign()
     }
 
@@ -268,19 +280,43 @@ impl Leadership {
         Commit { term: self.term().clone(), end, pauses: Arc::clone(&self.inner.pauses) }
     }
 
-    /// No other call of this leadership appends meanwhile.
-    pub(super) fn with_draft<T>(
+    /// No other call of this leadership appends during `step`.
+    pub(super) async fn with_draft<T>(
         &self,
         step: impl FnOnce(&mut Draft) -> Result<T, EngineError>,
     ) -> Result<T, EngineError> {
-        let mut phase = self.inner.phase.lock();
-        self.term().check()?;
+        self.inner.draft.run(self.term(), step).await
+    }
 
-        match &mut *phase {
-            Phase::Elected => Err(QuorumError::NotActive { epoch: self.epoch() }.into()),
-            Phase::Active(draft) => step(draft),
-            Phase::HandingOver => Err(QuorumError::HandingOver { epoch: self.epoch() }.into()),
+    /// As [`with_draft`](Leadership::with_draft), only for a public call that is not async.
+    pub(super) fn with_draft_blocking<T>(
+        &self,
+        step: impl FnOnce(&mut Draft) -> Result<T, EngineError>,
+    ) -> Result<T, EngineError> {
+        self.inner.draft.run_blocking(self.term(), step)
+    }
+
+    /// Queues records of the program.
+    pub(super) fn append_to(&self, draft: &mut Draft, records: Encoded) -> Result<Offset, EngineError> {
+        let has_kraft_version = records.has_kraft_version;
+        let end = draft.append(self.term(), records)?;
+
+        if has_kraft_version {
+            self.member().warn_once(
+                "a FeatureLevelRecord for kraft.version was appended, but it does not change the quorum; to make \
+                 the quorum dynamic, call `Leadership::upgrade_kraft_version`"
+                    .to_owned(),
+            );
         }
+        Ok(end)
+    }
+
+    /// Appends a NoOpRecord, unless the log has grown beyond `last_end`. Returns the new end.
+    pub(crate) async fn append_no_op_if_idle(&self, last_end: Offset) -> Result<Offset, EngineError> {
+        let step = |draft: &mut Draft| {
+            if draft.end() > last_end { Ok(draft.end()) } else { draft.append_no_op(self.term()) }
+        };
+        self.with_draft(step).await
     }
 
     /// For a wait on the loader, which may be repeating a read, and knows nothing of the term.
@@ -298,7 +334,7 @@ impl Leadership {
     }
 
     pub(crate) fn is_handing_over(&self) -> bool {
-        matches!(*self.inner.phase.lock(), Phase::HandingOver)
+        self.inner.draft.phase() == Phase::HandingOver
     }
 
     /// `None` unless it has ended with [`resign`](Leadership::resign).
@@ -308,6 +344,10 @@ impl Leadership {
 
     pub(crate) fn announcement(&self, voter: ReplicaKey) -> BeginEpochRequest {
         BeginEpochRequest { cluster: self.member().cluster(), voter, leader: self.leader() }
+    }
+
+    fn check_active(&self) -> Result<(), EngineError> {
+        self.inner.draft.check_active(self.term())
     }
 
     fn leader(&self) -> Leader {

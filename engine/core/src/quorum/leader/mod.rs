@@ -2,6 +2,7 @@
 
 mod controller_rules;
 mod draft;
+mod draft_lock;
 mod encoded;
 mod fetches;
 pub(super) mod leader_state;
@@ -14,3 +15,4 @@ mod room;
 mod term;
 mod upgrades;
 mod voter_changes;
+pub(super) mod writes;

@@ -8,13 +8,11 @@
 //! next record, and they append none if another client has.
 
 use super::draft::Draft;
-use super::encoded::Encoded;
 use super::leadership::Leadership;
 use crate::error::EngineError;
 use crate::sync::turn::let_others_run;
 use crate::values::error::ErrorKind;
 use crate::values::ids::Offset;
-use kraftlog_codecs::metadata::NoOpRecord;
 use kraftlog_image::Image;
 
 impl Leadership {
@@ -31,19 +29,25 @@ impl Leadership {
     /// Dropping the future loses nothing.
     #[doc(alias = "read_index", alias = "barrier", alias = "linearizable")]
     pub async fn read(&self) -> Result<Image, EngineError> {
+        let end = self.with_draft(|draft| Ok(draft.end())).await?;
+        self.confirm(end).await?;
+        self.unless_ended(self.member().loader().wait_for(end)).await?.map_err(Into::into)
+    }
+
+    /// For a call that has seen the draft end at `end`: waits until that state is committed, and until it is
+    /// certain that no other leader had committed anything newer by then.
+    pub(super) async fn confirm(&self, end: Offset) -> Result<(), EngineError> {
         let term = self.term();
-        let end = self.with_draft(|draft| Ok(draft.end()))?;
         let_others_run().await;
         term.committed(end).await?;
 
         let proof = loop {
-            match self.with_draft(|draft| self.end_of_proof(draft, end)) {
+            match self.with_draft(|draft| self.end_of_proof(draft, end)).await {
                 Err(error) if error.kind() == ErrorKind::Retry => self.room().await?,
                 proof => break proof?,
             }
         };
-        term.committed(proof).await?;
-        self.unless_ended(self.member().loader().wait_for(end)).await?.map_err(Into::into)
+        term.committed(proof).await
     }
 
     /// What must be committed for a read that has begun at `end`. The records below `end` are.
@@ -54,7 +58,7 @@ impl Leadership {
             // That voter set is committed, so nobody else can be elected.
             Ok(end)
         } else {
-            draft.append(self.term(), Encoded::new(draft.version(), [NoOpRecord::default()])?)
+            draft.append_no_op(self.term())
         }
     }
 }

@@ -1,9 +1,10 @@
 //! Back pressure: the wait for room. `draft.rs` refuses an append only at the limit of records, or if the queue is full.
 
+use super::draft::Draft;
 use super::leadership::Leadership;
-use crate::contents::log::Ends;
 use crate::error::EngineError;
 use crate::sync::turn::let_others_run;
+use std::ops::ControlFlow::{Break, Continue};
 
 impl Leadership {
     /// Waits until there is room for an [`append`](Leadership::append) of any size: at most half of
@@ -13,7 +14,7 @@ impl Leadership {
     /// append whose commit you do not await. It also lets your timers and other tasks run, such as the loop.
     ///
     /// It reserves nothing. If another thread fills the queue first, the append fails with `Retry`. Then wait
-    /// here again.
+    /// here again, or use [`write`](Leadership::write).
     ///
     /// # Errors
     /// The leadership is not active, or has ended first.
@@ -23,21 +24,27 @@ impl Leadership {
     #[doc(alias = "backpressure")]
     pub async fn room(&self) -> Result<(), EngineError> {
         // The other tasks run before the check, because they can use the room up.
-        let term = self.term();
         let_others_run().await;
-        self.pauses().sleep_if_due(term).await;
+        self.pauses().sleep_if_due(self.term()).await;
 
+        self.with_room(|_| ()).await
+    }
+
+    /// Runs `step` at a moment when there is room, so that no other call can use it up first.
+    pub(super) async fn with_room<T>(&self, step: impl FnOnce(&mut Draft) -> T) -> Result<T, EngineError> {
+        let (term, mut step) = (self.term(), step);
         loop {
-            // The followers can commit a record before the sync of the leader, which alone frees the queue.
-            let (by_records, by_bytes) =
-                self.with_draft(|draft| Ok((draft.commit_for_room(term), draft.backlog.end_for_room)))?;
-            let committed = by_records.max(by_bytes);
+            let attempt = self.with_draft(|draft| {
+                let room = draft.room(term);
+                Ok(if room.exists(term.log.ends()) { Break(step(draft)) } else { Continue((room, step)) })
+            });
 
-            let has_room = |ends: Ends| ends.high_watermark >= committed && ends.durable_end >= by_bytes;
-            if has_room(term.log.ends()) {
-                return Ok(());
-            }
-            term.wait_from(committed, has_room).await?;
+            let room;
+            (room, step) = match attempt.await? {
+                Break(result) => return Ok(result),
+                Continue(again) => again,
+            };
+            term.wait_from(room.committed, |ends| room.exists(ends)).await?;
         }
     }
 }

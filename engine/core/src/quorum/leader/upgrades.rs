@@ -35,7 +35,7 @@ impl Leadership {
     /// # Cancel safety
     /// Dropping the future changes nothing.
     pub async fn upgrade_kraft_version(&self) -> Result<Commit, EngineError> {
-        if let Some(commit) = self.with_draft(|draft| Ok(self.earlier_upgrade(draft)))? {
+        if let Some(commit) = self.with_draft(|draft| Ok(self.earlier_upgrade(draft))).await? {
             return Ok(commit);
         }
 
@@ -58,6 +58,7 @@ impl Leadership {
             let version = KRaftVersion { kraft_version: DYNAMIC, ..KRaftVersion::default() };
             self.append_voters(draft, Some(ControlRecord::KRaftVersion(version)), voters)
         })
+        .await
     }
 
     /// Raises the metadata.version to [`MetadataVersion::WITH_CLUSTER_ID`], together with a ClusterIdRecord
@@ -74,7 +75,7 @@ impl Leadership {
     /// already; then wait for [`room`](Leadership::room). The leadership is not active. These refusals change nothing.
     #[doc(alias = "KIP-1262")]
     pub fn upgrade_to_cluster_id_record(&self) -> Result<Commit, EngineError> {
-        let end = self.with_draft(|draft| self.append_cluster_id(draft))?;
+        let end = self.with_draft_blocking(|draft| self.append_cluster_id(draft))?;
         Ok(self.commit_of(end))
     }
 

@@ -40,21 +40,23 @@ impl Leadership {
             kraft_version_max: KRAFT_VERSION_MAX,
             ..Voter::default()
         };
-        self.with_draft(|draft| self.check_new(&self.changeable_voters(draft)?, &new))?;
+        self.with_draft(|draft| self.check_new(&self.changeable_voters(draft)?, &new)).await?;
 
         self.wait_for_fetch(key).await?;
 
-        // A Kafka broker fetches as a controller does.
-        let image = self.image()?;
-        if image.brokers().get(&id.0).is_some() && image.controllers().get(&id.0).is_none() {
-            return Err(QuorumError::IsBroker { node: id }.into());
-        }
+        self.with_draft(|draft| {
+            // A Kafka broker fetches as a controller does.
+            let image = draft.image();
+            if image.brokers().get(&id.0).is_some() && image.controllers().get(&id.0).is_none() {
+                return Err(QuorumError::IsBroker { node: id }.into());
+            }
 
-        self.change_voters(|voters| {
-            self.check_new(voters, &new)?;
+            let mut voters = self.changeable_voters(draft)?;
+            self.check_new(&voters, &new)?;
             voters.push(new);
-            Ok(())
+            self.append_voters(draft, None, voters)
         })
+        .await
     }
 
     /// Replaces the addresses of a voter, as Kafka's UpdateRaftVoter does. It takes the
@@ -65,13 +67,14 @@ impl Leadership {
     /// `Retry` until the last change is committed. The quorum is static, the key is not that of a voter, or no
     /// endpoint is for the first controller listener of the leader. These refusals change nothing.
     pub fn update_voter(&self, key: ReplicaKey, endpoints: Vec<Endpoint>) -> Result<Commit, EngineError> {
-        self.change_voters(|voters| {
+        self.with_draft_blocking(|draft| {
+            let mut voters = self.changeable_voters(draft)?;
             let voter = voters.iter_mut().find(|voter| ReplicaKey::from(&**voter).names(key));
             let voter = voter.ok_or(QuorumError::UnknownVoter { node: key.id })?;
 
             self.member().check_endpoints(key.id, &endpoints)?;
             voter.endpoints = endpoints;
-            Ok(())
+            self.append_voters(draft, None, voters)
         })
     }
 
@@ -88,16 +91,18 @@ impl Leadership {
     /// # Cancel safety
     /// Dropping the future changes nothing.
     pub async fn remove_voter(&self, node: NodeId) -> Result<Commit, EngineError> {
-        let left = self.with_draft(|draft| self.remove(&mut self.changeable_voters(draft)?, node))?;
+        let left = self.with_draft(|draft| self.remove(&mut self.changeable_voters(draft)?, node)).await?;
         self.wait_for_majority(&left).await?;
 
-        self.change_voters(|voters| {
-            let left = self.remove(voters, node)?;
+        self.with_draft(|draft| {
+            let mut voters = self.changeable_voters(draft)?;
+            let left = self.remove(&mut voters, node)?;
             if !self.term().with_replicas(|replicas, _| replicas.can_elect_now(&left))? {
                 return Err(QuorumError::TooFewLeft { node }.into());
             }
-            Ok(())
+            self.append_voters(draft, None, voters)
         })
+        .await
     }
 
     /// Returns the keys of the remaining voters.
@@ -164,17 +169,6 @@ impl Leadership {
             return Err(QuorumError::StaticQuorum.into());
         }
         Ok(self.member().voters())
-    }
-
-    fn change_voters(
-        &self,
-        change: impl FnOnce(&mut Vec<Voter>) -> Result<(), EngineError>,
-    ) -> Result<Commit, EngineError> {
-        self.with_draft(|draft| {
-            let mut voters = self.changeable_voters(draft)?;
-            change(&mut voters)?;
-            self.append_voters(draft, None, voters)
-        })
     }
 
     /// Appends one batch with the voters, and with `first` before them.

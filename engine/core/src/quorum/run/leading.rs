@@ -8,7 +8,9 @@ use crate::quorum::member::Member;
 use crate::quorum::messages::{EndEpochRequest, Refusal, Request, Response};
 use crate::values::election::ReplicaKey;
 use crate::values::error::ErrorKind;
+use crate::values::ids::Offset;
 use futures_util::future::{Either, join, join_all, select};
+use std::future::pending;
 use std::pin::pin;
 
 const ANNOUNCEMENTS_PER_CHECK: u32 = 3;
@@ -23,7 +25,8 @@ pub(super) async fn lead(
     stop: impl Future<Output = Result<(), EngineError>>,
 ) -> Option<Result<(), EngineError>> {
     let timers = first_of(keep_followers(context, leadership), watch_majority(context, leadership));
-    let duties = first_of(activate_and_wait_for_end(leadership), timers);
+    let life = first_of(activate_and_wait_for_end(leadership), append_no_ops(context, leadership));
+    let duties = first_of(life, timers);
 
     let reason = match select(pin!(stop), pin!(duties)).await {
         Either::Left((outcome, _)) => {
@@ -65,6 +68,18 @@ async fn activate_and_wait_for_end(leadership: &Leadership) -> EngineError {
     match leadership.activate().await {
         Err(error) if error.kind() != ErrorKind::LeadershipEnded => error,
         _ => leadership.ended().await,
+    }
+}
+
+/// With these records, a broker can tell an idle leader from one that it does not reach. It never returns.
+async fn append_no_ops(context: &Context<impl Calls>, leadership: &Leadership) -> EngineError {
+    let Some(interval) = context.member.inner.no_op_interval else { return pending().await };
+
+    let mut end = Offset::ZERO;
+    loop {
+        context.sleep(interval).await;
+        // A leader without room is not idle. The other duties notice all other errors.
+        end = leadership.append_no_op_if_idle(end).await.unwrap_or(end);
     }
 }
 
