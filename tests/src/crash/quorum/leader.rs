@@ -2,6 +2,7 @@
 
 use super::node::{Node, Task};
 use super::records::{self, Value};
+use super::register::compare_and_set;
 use super::setup::{self, BATCH_RECORDS_MAX};
 use super::world::Acknowledged;
 use futures_util::FutureExt;
@@ -40,6 +41,11 @@ async fn serve_clients(node: &Rc<Node>, leadership: &Leadership) -> Option<()> {
 
         let clone = leadership.clone();
         let is_quiet = !node.world.has_clients.get() || (only_reads && !node.world.clock.is_calm());
+        if node.chance(3) {
+            node.spawn(Task::Lead, async move |node| compare_and_set(node, &clone, !is_quiet).await);
+        }
+
+        let clone = leadership.clone();
         if is_quiet {
             node.allow(&[LeadershipEnded], "the wait for room", leadership.room().await)?;
         } else if node.chance(4) && node.world.setup.changes_voters {

@@ -9,13 +9,13 @@
 //! - `parts`: the course of a history. `progress`: the part in which only a majority is healed.
 //!   `catch_up`: the part in which a node is behind, on a link that is slow or fails.
 //! - `setup`, `cluster`, `faults`, and `disk_fault`: the machines, and what happens to them.
-//! - `world`, `node`, `network`, and `links`: tasks and messages. `running`, `election`, `leader`,
+//! - `world`, `node`, `network`, and `links`: tasks and messages. `running`, `election`, `leader`, `register`,
 //!   `replication`, `answers`, `subscriber`, and `snapshots` have the tasks.
 //! - `ledger`: the judge, with the list of the invariants. `view`, `writes`, and `records` bring its observations.
 //! - `delay`, `watchdog`: late tasks, and a thread that is blocked.
 //!
 //! For three simulated seconds, nodes close, die, lose power, have a full disk, and begin elections. The network splits, and it loses,
-//! delays, and repeats requests and answers. Futures are dropped, and snapshots are damaged. Leaders read,
+//! delays, and repeats requests and answers. Futures are dropped, and snapshots are damaged. Leaders read, compare and set,
 //! upgrade a static quorum, change voters and addresses, resign, and leave transactions open.
 //!
 //! In these histories, a thread that blocks for 30 real seconds counts as a deadlock. They have limits. Tasks switch only at awaits; the
@@ -38,6 +38,7 @@ mod node;
 mod parts;
 mod progress;
 mod records;
+mod register;
 mod replication;
 mod running;
 mod setup;

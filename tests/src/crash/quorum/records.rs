@@ -1,13 +1,16 @@
 //! The records of a history, as the ledger knows them.
 
 use crate::crash::exhaustive::hash;
+use kraftlog::image::Image;
 use kraftlog::{Epoch, NodeId, Offset, Voter};
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::control::ControlRecord;
-use kraftlog_codecs::metadata::{MetadataRecord, TopicRecord};
+use kraftlog_codecs::metadata::{ConfigRecord, MetadataRecord, TopicRecord};
 use kraftlog_codecs::uuid::Uuid;
 use std::collections::BTreeMap;
 use std::rc::Rc;
+
+const REGISTER: &str = "register";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Value {
@@ -18,6 +21,8 @@ pub(super) enum Value {
     Abort,
     /// What the clients append. Each has another name, of which this is the hash.
     Topic(u64),
+    /// A new value of the config that the clients compare and set.
+    Register(u64),
     /// The hash of a record that the engine has added, such as one of the bootstrap.
     Other(u64),
 }
@@ -40,6 +45,9 @@ impl Value {
             MetadataRecord::EndTransaction(_) => Value::End,
             MetadataRecord::AbortTransaction(_) => Value::Abort,
             MetadataRecord::Topic(topic) => Value::topic(topic.name),
+            MetadataRecord::Config(ConfigRecord { name: REGISTER, value: Some(value), .. }) => {
+                Value::Register(value.parse().expect("a number"))
+            }
             other => Value::Other(hash(&format!("{other:?}"))),
         }
     }
@@ -76,6 +84,17 @@ impl FromIterator<(NodeId, u16)> for Voters {
 
 pub(super) fn topic(name: &str) -> TopicRecord<'_> {
     TopicRecord { name, topic_id: Uuid::from_halves(7, hash(name)), ..TopicRecord::default() }
+}
+
+/// A config of all brokers.
+pub(super) fn register(value: &str) -> ConfigRecord<'_> {
+    let resource_type = ConfigRecord::BROKER;
+    ConfigRecord { resource_type, name: REGISTER, value: Some(value), ..ConfigRecord::default() }
+}
+
+pub(super) fn register_in(image: &Image) -> Option<u64> {
+    let value = image.configs().values().find_map(|configs| configs.get(REGISTER))?;
+    Some(value.as_str().parse().expect("a number"))
 }
 
 /// The topics among the values, sorted: an image and a snapshot do not keep the order of the log.

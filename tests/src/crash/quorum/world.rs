@@ -56,6 +56,8 @@ pub(super) struct World {
     pub(super) has_lost_snapshots: Cell<bool>,
     /// The last one.
     pub(super) acknowledged: Cell<Option<Acknowledged>>,
+    /// The value of the register in the last answer to any client.
+    pub(super) last_heard_value: Cell<Option<u64>>,
     /// The nodes that were no new voters when they stopped.
     pub(super) were_not_new: RefCell<BTreeSet<NodeId>>,
     /// The snapshots that were damaged or removed.
@@ -103,6 +105,7 @@ impl World {
             only_pre_votes_of: Cell::default(),
             has_lost_snapshots: Cell::default(),
             acknowledged: Cell::default(),
+            last_heard_value: Cell::default(),
             were_not_new: RefCell::default(),
             damaged: RefCell::default(),
             has_clients: Cell::new(true),

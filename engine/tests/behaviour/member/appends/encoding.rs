@@ -40,6 +40,15 @@ fn a_record_with_an_unknown_field_is_refused() {
     let mut record = topic(0);
     record.splice(record.len() - 1.., [1, 100, 1, 7]);
 
-    assert!(matches!(refusal(leadership.append([decode(&record)])), QuorumError::NotUnderstood { .. }));
+    let error = leadership.append([decode(&record)]).unwrap_err();
+    assert!(
+        error
+            .to_string()
+            .contains("tagged field 100 of record type 2, so nothing was appended; leave that out"),
+        "{error}"
+    );
+    assert!(matches!(refusal(Err::<(), _>(error)), QuorumError::NotUnderstood { .. }));
     assert!(leadership.image().unwrap().topics().is_empty());
+
+    let _ = leadership.append([decode(&topic(0))]).unwrap();
 }

@@ -6,3 +6,4 @@ mod histories;
 mod model;
 mod records;
 mod together;
+mod turns;

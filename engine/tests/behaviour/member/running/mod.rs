@@ -9,6 +9,7 @@ mod room;
 mod start;
 mod troubles;
 mod warnings;
+mod writes;
 
 use super::nodes::{topic, voter};
 use crate::support::Place;

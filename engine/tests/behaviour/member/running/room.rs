@@ -7,7 +7,7 @@ use kraftlog::LogConfig;
 use kraftlog::prelude::*;
 use kraftlog::quorum::QuorumError;
 
-fn limited(voters: i32, limit: impl Fn(&mut LogConfig)) -> Running {
+pub(super) fn limited(voters: i32, limit: impl Fn(&mut LogConfig)) -> Running {
     let mut quorum = Running::new(1, voters);
     for (node, disk) in quorum.nodes.iter_mut().zip(&quorum.disks) {
         quorum.place.run(node.close()).unwrap();

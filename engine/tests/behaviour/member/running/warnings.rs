@@ -4,6 +4,7 @@ use super::Running;
 use super::growth::{grown, move_to};
 use crate::member::events::warnings_of;
 use crate::member::nodes::*;
+use kraftlog::codecs::metadata::FeatureLevelRecord;
 
 #[test]
 fn a_leader_warns_once_of_each_outage_of_a_voter() {
@@ -70,4 +71,22 @@ fn a_leader_warns_of_a_voter_that_was_formatted_as_a_quorum_of_its_own() {
 
     let warnings = warnings_of(|| quorum.run(quorum.sleep(2000)));
     assert!(warnings.contains("voter 1 has another id, directory, or quorum"), "{warnings}");
+}
+
+#[test]
+fn an_append_of_kraft_version_warns_and_names_the_upgrade() {
+    let quorum = Running::new(1, 3);
+    let record = FeatureLevelRecord { name: "kraft.version", feature_level: 1, ..Default::default() };
+
+    let warnings = warnings_of(|| {
+        quorum.run(async {
+            let (leader, leadership) = quorum.settled().await;
+            leadership.append([record]).unwrap().committed().await.unwrap();
+            assert_eq!(quorum.nodes[leader].kraft_version(), 0);
+
+            leadership.upgrade_kraft_version().await.unwrap().committed().await.unwrap();
+            assert_eq!(quorum.nodes[leader].kraft_version(), 1);
+        });
+    });
+    assert!(warnings.contains("call `Leadership::upgrade_kraft_version`"), "{warnings}");
 }

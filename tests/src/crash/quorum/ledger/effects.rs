@@ -114,6 +114,10 @@ impl Ledger {
             (Value::Voters(_) | Value::OtherControl, _) => {}
             (Value::Topic(_) | Value::Other(_), None) => effects.values.push(value.clone()),
             (Value::Topic(_) | Value::Other(_), Some(open)) => open.push(value.clone()),
+            (Value::Register(new), None) => {
+                effects.values.push(value.clone());
+                self.register.commit(at, *new)?;
+            }
             (Value::Begin, None) => effects.open = Some(Vec::new()),
             (Value::End, Some(open)) => {
                 effects.values.append(open);

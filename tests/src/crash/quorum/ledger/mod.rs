@@ -15,6 +15,7 @@
 //! - `messages`: A fetch reports only what is durable. Its answer continues the follower's log. No message would stop a Kafka node.
 //! - `effects`: An acknowledged append is committed, and in each image at the end. A subscription gives exactly the committed records, with
 //!   whole transactions and without aborted ones. A read has all that was committed before it began.
+//! - `register`: Each compare-and-set is linearizable, also one that is refused. After an error that says so, nothing has changed.
 
 macro_rules! require {
     ($holds:expr, $($otherwise:tt)+) => {
@@ -30,6 +31,7 @@ mod effects;
 mod elections;
 mod logs;
 mod messages;
+mod register;
 mod states;
 
 pub(super) use effects::Delivery;
@@ -40,6 +42,7 @@ use super::view::View;
 use effects::Effects;
 use kraftlog::{Epoch, EpochEnd, NodeId, Offset, SnapshotId};
 use logs::{Record, Term};
+use register::Register;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) type Checked = Result<(), String>;
@@ -51,6 +54,7 @@ pub(super) struct Ledger {
     /// The voters whose majority has made the last commit.
     committers: Voters,
     effects: Effects,
+    register: Register,
     /// The nodes that have won the pre-votes for each epoch.
     candidates: BTreeMap<Epoch, BTreeSet<NodeId>>,
     /// The candidate of each voter in each epoch.
@@ -101,6 +105,7 @@ impl Ledger {
             committed: Vec::new(),
             committers: setup.first_voters(),
             effects: Effects::default(),
+            register: Register::default(),
             candidates: BTreeMap::new(),
             votes: BTreeMap::new(),
             forgotten_votes: BTreeSet::new(),
