@@ -94,6 +94,13 @@ impl Image {
         })
     }
 
+    /// The value of a config that is set on the topic itself. [`topic_setting`](Image::topic_setting) also finds the dynamic
+    /// defaults of the brokers.
+    pub fn topic_config(&self, topic: &str, name: &str) -> Option<&str> {
+        let setting = self.topic_setting(topic, None, name)?;
+        (setting.origin == Origin::Topic).then(|| setting.value.as_str())
+    }
+
     /// False if a value that is set on this node is never the default of the config `name` of topics.
     pub fn node_can_decide(&self, node_id: i32, name: &str) -> bool {
         // Before metadata.version 3.7, controllers do not register.

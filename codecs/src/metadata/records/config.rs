@@ -16,7 +16,7 @@ schema! {
     }
 }
 
-impl ConfigRecord<'_> {
+impl<'a> ConfigRecord<'a> {
     /// The resource type of a topic.
     pub const TOPIC: i8 = 2;
     /// The resource type of a broker.
@@ -25,4 +25,9 @@ impl ConfigRecord<'_> {
     pub const CLIENT_METRICS: i8 = 16;
     /// The resource type of a group.
     pub const GROUP: i8 = 32;
+
+    /// The record that sets a config of a topic. Without a value, it deletes the config.
+    pub fn topic(topic: &'a str, name: &'a str, value: Option<&'a str>) -> ConfigRecord<'a> {
+        ConfigRecord { resource_type: Self::TOPIC, resource_name: topic, name, value, ..Default::default() }
+    }
 }
