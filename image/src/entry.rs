@@ -203,6 +203,19 @@ pub(crate) fn unpack_short<'a>(id: i32, entry: &'a [u8], reader: &'a CodeReader)
     })
 }
 
+/// True if the broker is a replica of the packed partition. Of the usual form, this reads only the replicas.
+#[inline(always)]
+pub(crate) fn has_replica(entry: &[u8], reader: &CodeReader, broker: i32) -> bool {
+    let flags = entry[0];
+    if flags & PLAIN != 0 {
+        return unpack(0, entry, reader).replicas.contains(broker);
+    }
+
+    let head = if flags & WIDE == 0 { SHORT_HEAD } else { WIDE_HEAD };
+    let replicas = &entry.as_chunks().0[head..][..usize::from(flags) & CODES_MAX];
+    reader.brokers(replicas).contains(broker)
+}
+
 /// The encoded elements of a list that is not too long for the usual form. Only a list of codes needs the room.
 #[inline(always)]
 fn encoded<'a, T: Element<'a>, const WIDTH: usize>(

@@ -6,6 +6,7 @@
 //! [`Partition`]: crate::Partition
 //! [`Broker`]: crate::Broker
 //! [`Difference`]: crate::Difference
+//! [`BrokerChange`]: crate::BrokerChange
 //! [`Journal`]: crate::Journal
 //! [`Event`]: crate::Event
 //!
@@ -38,6 +39,7 @@ mod prefetch;
 mod records;
 mod replay;
 mod replica_codes;
+mod replicas;
 mod secrets;
 mod security;
 mod settings;
@@ -66,6 +68,7 @@ pub use nodes::{Broker, Controller, Listener};
 pub use pack::{BatchPacker, PackedBatch};
 pub use partition::{Partition, REPLICAS_MAX};
 pub use replay::Replayer;
+pub use replicas::BrokerChange;
 pub use secrets::is_secret_config;
 pub use security::{Acl, DelegationToken, ScramCredential, ScramUser};
 pub use settings::{ConfigResource, ConfigValue, Quota, QuotaEntity, Settings};

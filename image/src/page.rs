@@ -3,7 +3,7 @@
 //! The bytes are the entries in the order of their slots, then a table with the end of each entry. An empty slot needs no memory.
 //! An end has two bytes, or four in a page that is too large for that. What an entry means is in `entry.rs`.
 
-use crate::entry::{EntryPacker, unpack, unpack_short};
+use crate::entry::{EntryPacker, has_replica, unpack, unpack_short};
 use crate::error::Conflict;
 use crate::partition::Partition;
 use crate::prefetch::touch_bytes;
@@ -79,6 +79,23 @@ impl Page {
             start: 0,
             ends: self.ends(),
         }
+    }
+
+    /// One bit for each slot whose partition has this broker as a replica.
+    pub(crate) fn slots_of(&self, broker: i32) -> u64 {
+        let ends = self.ends();
+        let (mut slots, mut start) = (0, 0);
+        for (index, slot) in each_slot(self.used).enumerate() {
+            let end = ends.get(index);
+            slots |= u64::from(has_replica(&self.bytes[start..end], &self.reader, broker)) << slot;
+            start = end;
+        }
+        slots
+    }
+
+    /// The partitions in these slots, in ascending order. `number` is the number of this page.
+    pub(crate) fn partitions_in(&self, number: i32, slots: u64) -> impl Iterator<Item = Partition<'_>> {
+        each_slot(slots).filter_map(move |slot| self.get(number * SLOTS + slot))
     }
 
     /// For [`prefetch`](crate::prefetch): the count of references and the ends.
@@ -312,6 +329,16 @@ impl PageEditor {
 #[inline(always)]
 fn bit(id: i32) -> u64 {
     1 << id.rem_euclid(SLOTS)
+}
+
+/// The slots whose bits are set, in ascending order.
+#[inline(always)]
+fn each_slot(mut slots: u64) -> impl Iterator<Item = i32> {
+    std::iter::from_fn(move || {
+        let slot = slots.trailing_zeros().cast_signed();
+        slots &= slots.checked_sub(1)?;
+        Some(slot)
+    })
 }
 
 /// The index for the entry of a partition, and whether the entry exists.

@@ -155,6 +155,11 @@ impl Pages {
         added
     }
 
+    /// For [`prefetch`](crate::prefetch): what a topic needs to list its pages.
+    pub(crate) fn touch(&self) -> usize {
+        self.first.as_ref().map_or(0, Page::len) ^ self.later.len()
+    }
+
     pub(crate) fn partitions(&self) -> Partitions<'_> {
         Partitions { page: self.first.as_ref().map(|page| page.iter(0)), later: self.later.0.iter() }
     }
@@ -185,10 +190,15 @@ impl<'a> Iterator for Partitions<'a> {
 }
 
 impl<'a> Change<&'a Topic> {
+    /// The pages that differ, with their numbers.
+    pub(crate) fn pages(self) -> impl Iterator<Item = (&'a i32, Change<&'a Page>)> {
+        let first = self.and_then(|topic| topic.pages.first.as_ref()).if_different().map(|pages| (&0, pages));
+        first.into_iter().chain(self.map(|topic| &topic.pages.later).entries())
+    }
+
     /// The partitions that differ, with their numbers.
     pub(crate) fn partitions(self) -> impl Iterator<Item = (i32, Change<Partition<'a>>)> {
-        let first = self.and_then(|topic| topic.pages.first.as_ref()).if_different().map(|pages| (&0, pages));
-        first.into_iter().chain(self.map(|topic| &topic.pages.later).entries()).flat_map(|(number, pages)| {
+        self.pages().flat_map(|(number, pages)| {
             (0..SLOTS).filter_map(move |slot| {
                 let id = number * SLOTS + slot;
                 Some((id, pages.and_then(|page| page.get(id)).if_different()?))

@@ -96,7 +96,8 @@ impl Loader {
     }
 
     /// Waits for an image that is newer than the last one of this call, and returns the newest. So a slow reader skips images;
-    /// [`Image::differences`] tells what has changed. `None` after the log is closed.
+    /// [`Image::differences`] tells what has changed, and [`Image::changes_for_broker`] what concerns one broker.
+    /// `None` after the log is closed.
     ///
     /// # Errors
     /// Why the loader has stopped.
