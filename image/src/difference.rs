@@ -7,7 +7,7 @@ use crate::nodes::{Broker, Controller};
 use crate::partition::Partition;
 use crate::security::{Acl, DelegationToken, ScramCredential, ScramUser};
 use crate::settings::{ConfigResource, ConfigValue, Quota, QuotaEntity};
-use crate::topics::Topic;
+use crate::topics::{Topic, Topics};
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::uuid::Uuid;
 
@@ -27,7 +27,7 @@ pub enum Difference<'a> {
     Controller(i32, Change<&'a Controller>),
     /// The topic with this id was added or removed, or has another name. Its partitions follow as differences of their own.
     Topic(Uuid, Change<&'a Topic>),
-    /// The partition with this number. The topic is that of the second image, if it is there.
+    /// The partition with this number. The topic is that of the second image, unless it was removed.
     Partition(&'a Topic, i32, Box<Change<Partition<'a>>>),
     /// The config with this name.
     Config(&'a ConfigResource, &'a str, Change<&'a ConfigValue>),
@@ -48,6 +48,10 @@ pub enum Difference<'a> {
 impl Image {
     /// What differs between this image and `after`, in the order of snapshot records.
     ///
+    /// There is one exception to that order: a topic and its partitions are removed before another topic gets its name. If the
+    /// second image has the id of that topic under another name, it is then added again. For the partitions of one broker, use
+    /// [`changes_for_broker`](Image::changes_for_broker).
+    ///
     /// If one image was replayed from the other, the parts that they share are not visited.
     pub fn differences<'a>(&'a self, after: &'a Image) -> impl Iterator<Item = Difference<'a>> + Send {
         use Difference as D;
@@ -63,7 +67,7 @@ impl Image {
             boxed(both.and_then(Image::cluster_id).if_different().map(D::ClusterId)),
             boxed(both.map(Image::brokers).entries().map(|(id, change)| D::Broker(*id, change))),
             boxed(both.map(Image::controllers).entries().map(|(id, change)| D::Controller(*id, change))),
-            boxed(both.map(|image| &image.topics().by_id).entries().flat_map(|(_, change)| of_topic(change))),
+            boxed(different_topics(self.topics(), after.topics()).flat_map(of_topic)),
             boxed(self.differences_after_topics(after)),
         ]
         .into_iter()
@@ -100,6 +104,29 @@ impl Image {
         .into_iter()
         .flatten()
     }
+}
+
+/// The topics that differ, in the order of their ids. But if a name passes to a lower id, its old topic is removed just before that id.
+fn different_topics<'a>(before: &'a Topics, after: &'a Topics) -> impl Iterator<Item = Change<&'a Topic>> {
+    let both = Change { before: Some(&before.by_id), after: Some(&after.by_id) };
+    both.entries().flat_map(|(id, topic)| {
+        if topic.map(Topic::name).if_different().is_none() {
+            return [None, Some(topic)].into_iter().flatten();
+        }
+
+        let replaced = topic.after.and_then(|new| before.by_name(new.name())).filter(|old| old.id() > *id);
+        let early_removal = replaced.map(|old| Change { before: Some(old), after: None });
+
+        let successor = topic.before.and_then(|old| after.by_name(old.name()));
+        let rest = if successor.is_some_and(|new| new.id() < *id) {
+            // Its removal came before its successor.
+            topic.after.map(|new| Change { before: None, after: Some(new) })
+        } else {
+            Some(topic)
+        };
+
+        [early_removal, rest].into_iter().flatten()
+    })
 }
 
 fn of_topic(both: Change<&Topic>) -> impl Iterator<Item = Difference<'_>> {

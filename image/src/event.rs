@@ -101,7 +101,8 @@ impl std::fmt::Debug for Leadership<'_> {
 }
 
 impl Image {
-    /// Visits the [differences](Image::differences) to `after` as events. Deleted topics come first, because a new one may have the same name.
+    /// Visits the [differences](Image::differences) to `after` as events. All deleted topics come first, then the other events of
+    /// topics, and then the rest.
     pub fn events(&self, after: &Image, mut visit: impl FnMut(Event<'_>)) {
         let both = Change { before: Some(self.topics()), after: Some(after.topics()) };
         let topics = || both.map(|topics| &topics.by_id).entries().map(|(_, topic)| topic);
