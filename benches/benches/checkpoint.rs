@@ -80,6 +80,9 @@ fn image(criterion: &mut Criterion) {
     }
     let image = subject::load_image(&checkpoint.path, NonZeroUsize::MIN);
     group.bench_function("write", |bencher| bencher.iter(|| subject::write_records(&image)));
+    group.bench_function("partitions of a broker", |bencher| {
+        bencher.iter(|| image.partitions_of(0).map(std::hint::black_box).count());
+    });
     let changes = cluster::failing_brokers(&image, LOG_CHANGES);
     group.throughput(Throughput::Elements(LOG_CHANGES as u64)).bench_function("replay", |bencher| {
         bencher.iter_batched(|| (), |()| subject::replay(&image, &changes), BatchSize::PerIteration);

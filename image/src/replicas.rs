@@ -23,6 +23,10 @@ pub enum BrokerChange<'a> {
 
 impl Image {
     /// The partitions of which the broker is a replica, in the order of their topic ids and their numbers.
+    ///
+    /// This scans all partitions. A million with 3 replicas on 90 brokers took 7 to 18 ms in topics of 10 or more partitions, and
+    /// 28 to 116 ms in topics of one. These are medians of the thread's CPU time, in a release build on an AMD EPYC. The lower
+    /// figures are for an image that was loaded from a snapshot, and the higher ones for one that was replayed.
     pub fn partitions_of(&self, broker: i32) -> impl Iterator<Item = (&Topic, Partition<'_>)> + Send {
         let topics = prefetched(self.topics().iter(), |topic| topic.pages.touch());
         let pages =

@@ -155,6 +155,22 @@ fn leader(rng: &mut Rng, replicas: &[i32]) -> i32 {
 }
 
 #[test]
+fn the_partitions_of_a_broker_are_found_in_each_form() {
+    for seed in 0..30 {
+        let rng = &mut Rng::with_seed(seed);
+        let all = Vec::from_iter((0..70).map(|_| Plain::random(rng)));
+        let image = image_of(all.iter().zip(0..).map(|(one, id)| one.record(id)));
+
+        for broker in [0, 1, 3, 257, 70_001, -1, i32::MIN] {
+            let expected = (0..).zip(all.iter().cloned()).filter(|(_, one)| one.brokers[0].contains(&broker));
+            let found =
+                image.partitions_of(broker).map(|(_, partition)| (partition.id, Plain::of(partition)));
+            assert!(found.eq(expected), "seed {seed}, broker {broker}");
+        }
+    }
+}
+
+#[test]
 fn random_partitions_are_read_changed_and_written_as_plain_lists_are() {
     for seed in 0..30 {
         let rng = &mut Rng::with_seed(seed);

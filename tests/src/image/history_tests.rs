@@ -69,11 +69,19 @@ fn there_is_one_difference_for_each_snapshot_record_that_differs() {
     for ((first, before), (last, after)) in images.iter().zip(&images[1..]) {
         let repeat = format!("SEEDS={first}..{}", last + 1);
         let [old, new] = [before, after].map(|image| BTreeSet::from_iter(image.snapshot_records().unwrap()));
-        let changes = Vec::from_iter(before.differences(after).map(sides));
+        let differences = before.differences(after).filter(|one| !has_only_moved(one, [before, after]));
+        let changes = Vec::from_iter(differences.map(sides));
         assert_eq!(changes.iter().flat_map(|change| change.before).count(), (&old - &new).len(), "{repeat}");
         assert_eq!(changes.iter().flat_map(|change| change.after).count(), (&new - &old).len(), "{repeat}");
         assert_eq!(before == after, changes.is_empty(), "{repeat}");
     }
+}
+
+/// True for a partition that is removed and added again with its topic, which has another name. Its record has no name.
+fn has_only_moved(difference: &Difference<'_>, images: [&Image; 2]) -> bool {
+    let Difference::Partition(topic, id, _) = difference else { return false };
+    let [Some(old), Some(new)] = images.map(|image| image.topics().by_id(topic.id())) else { return false };
+    old.name() != new.name() && old.partition(*id) == new.partition(*id)
 }
 
 fn sides(difference: Difference<'_>) -> Change<()> {

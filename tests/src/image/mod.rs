@@ -2,6 +2,8 @@
 
 #[cfg(test)]
 mod access_tests;
+#[cfg(test)]
+mod broker_tests;
 pub(crate) mod dice;
 pub mod digest;
 #[cfg(test)]
