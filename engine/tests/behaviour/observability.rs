@@ -1,11 +1,12 @@
 //! Metrics and spans, and whether the documentation lists all of them.
 
+use crate::member::nodes::voter;
 use crate::support::follower::{file, id, leader};
 use crate::support::sim_node::{machine, try_open};
 use crate::support::snapshots::numbered;
-use crate::support::{append_from_leader, batch};
+use crate::support::{Place, append_from_leader, batch};
 use kraftlog::snapshot::SnapshotBytes;
-use kraftlog::{Epoch, Isolation, LogConfig, Offset};
+use kraftlog::{Epoch, Isolation, LogConfig, NodeId, Offset};
 use kraftlog_io::sim::Latency;
 use metrics::{Counter, Gauge, Histogram, Key, KeyName, Metadata, Recorder, SharedString, Unit};
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,9 +35,18 @@ fn listed(section: &str) -> BTreeMap<String, BTreeSet<String>> {
         .collect()
 }
 
+/// The metrics in one section of the document, each also in Strimzi's spelling.
+fn documented(section: &str) -> BTreeSet<String> {
+    let of_strimzi = |name: &str| {
+        let name = name.replace("_raft_metrics_", "_raftmetrics_").replace("_state_info", "_state");
+        name.replace("_broker_metadata_metrics_", "_brokermetadatametrics_")
+    };
+    listed(section).into_keys().flat_map(|name| [of_strimzi(&name), name]).collect()
+}
+
 /// Keeps what is published. A gauge has the bits of a float, and a histogram its count. The second field has the described names.
 #[derive(Default)]
-struct Published(Mutex<BTreeMap<String, Arc<AtomicU64>>>, Mutex<BTreeSet<String>>);
+pub(crate) struct Published(Mutex<BTreeMap<String, Arc<AtomicU64>>>, Mutex<BTreeSet<String>>);
 
 struct Samples(Arc<AtomicU64>);
 
@@ -65,12 +75,22 @@ impl Published {
         Arc::clone(values.entry(format!("{}{labels}", key.name())).or_default())
     }
 
+    /// The counters of a latency have one name.
+    fn names(&self) -> BTreeSet<String> {
+        let name_of = |key: &String| {
+            let name = key.split(' ').next().unwrap();
+            let latency = ["_bucket", "_count", "_sum"].iter().find_map(|end| name.strip_suffix(end));
+            latency.unwrap_or(name).to_string()
+        };
+        self.0.lock().unwrap().keys().map(name_of).collect()
+    }
+
     fn get(&self, key: &str) -> u64 {
         let values = self.0.lock().unwrap();
         values.get(key).unwrap_or_else(|| panic!("no {key}")).load(SeqCst)
     }
 
-    fn gauge(&self, key: &str) -> f64 {
+    pub(crate) fn gauge(&self, key: &str) -> f64 {
         f64::from_bits(self.get(key))
     }
 }
@@ -116,19 +136,13 @@ fn every_metric_is_published_under_the_name_in_the_documentation() {
         assert!(append.sum() >= log.metrics().sync_latency().sum());
         assert!(append.quantile(0.5) >= Some(Duration::from_micros(1)));
     });
-    let names: BTreeSet<String> = published
-        .0
-        .lock()
-        .unwrap()
-        .keys()
-        .map(|key| {
-            let name = key.split(' ').next().unwrap();
-            let name =
-                ["_bucket", "_count", "_sum"].iter().find_map(|end| name.strip_suffix(end)).unwrap_or(name);
-            name.to_string()
-        })
-        .collect();
-    assert_eq!(names, listed("Metrics").into_keys().collect());
+    let of_log = documented("Metrics");
+    assert_eq!(published.names(), of_log);
+
+    let of_member = Published::default();
+    let member = voter(&Place::simulated(1, Latency::None), 1, 3);
+    metrics::with_local_recorder(&of_member, || member.publish_metrics());
+    assert_eq!(of_member.names(), &of_log | &documented("Metrics of a member"));
 
     assert_eq!(published.get("kraftlog_batches_appended_total"), 2);
     assert_eq!(published.get("kraftlog_append_microseconds_count"), 2);
@@ -169,7 +183,7 @@ fn published_values_continue_after_an_open_and_labels_keep_logs_apart() {
     assert_eq!(published.gauge("kafka_server_raftmetrics_high_watermark open=2"), 3.0);
 }
 
-/// Keeps all spans with the fields that were filled.
+/// Keeps all spans with the fields that were filled, and the events from level info on.
 #[derive(Default, Clone)]
 struct Spans(Arc<Mutex<Kept>>);
 
@@ -177,12 +191,36 @@ struct Spans(Arc<Mutex<Kept>>);
 struct Kept {
     spans: Vec<(&'static tracing::Metadata<'static>, Fields)>,
     entered: Vec<Id>,
+    events: Events,
+}
+
+/// The fields of each event, with its `target` and its `level`.
+#[derive(Debug, Default, Clone)]
+pub(crate) struct Events(pub(crate) Vec<BTreeMap<&'static str, String>>);
+
+impl Events {
+    pub(crate) fn of_node(&self, node: NodeId) -> impl Iterator<Item = &BTreeMap<&'static str, String>> {
+        self.0.iter().filter(move |event| event.get("node") == Some(&node.to_string()))
+    }
+}
+
+/// It sees only this thread, which has all lanes of a simulated machine.
+pub(crate) fn events_of<T>(work: impl FnOnce() -> T) -> (T, Events) {
+    let spans = Spans::default();
+    // With only one subscriber in the process, the thread of another test could disable an event for all.
+    let _second = tracing::Dispatch::new(Spans::default());
+
+    let result = tracing::subscriber::with_default(spans.clone(), work);
+    (result, spans.0.lock().unwrap().events.clone())
 }
 
 #[derive(Default, Clone)]
 struct Fields(BTreeMap<&'static str, String>);
 
 impl Visit for Fields {
+    fn record_str(&mut self, field: &Field, value: &str) {
+        self.0.insert(field.name(), value.to_owned());
+    }
     fn record_debug(&mut self, field: &Field, value: &dyn std::fmt::Debug) {
         self.0.insert(field.name(), format!("{value:?}"));
     }
@@ -200,7 +238,7 @@ impl Subscriber for Spans {
             let released = module.replace("quorum::election::", "quorum::");
             assert_eq!(metadata.target(), format!("kraftlog::{released}"));
         }
-        metadata.is_span()
+        metadata.is_span() || *metadata.level() <= tracing::Level::INFO
     }
     fn new_span(&self, span: &Attributes<'_>) -> Id {
         let mut fields = Fields::default();
@@ -213,7 +251,13 @@ impl Subscriber for Spans {
         values.record(&mut self.0.lock().unwrap().spans[index(span)].1);
     }
     fn record_follows_from(&self, _: &Id, _: &Id) {}
-    fn event(&self, _: &Event<'_>) {}
+    fn event(&self, event: &Event<'_>) {
+        let mut fields = Fields::default();
+        event.record(&mut fields);
+        fields.0.insert("target", event.metadata().target().to_owned());
+        fields.0.insert("level", event.metadata().level().to_string());
+        self.0.lock().unwrap().events.0.push(fields.0);
+    }
     fn enter(&self, span: &Id) {
         self.0.lock().unwrap().entered.push(span.clone());
     }
@@ -272,6 +316,10 @@ fn every_span_has_the_name_and_the_fields_in_the_documentation() {
             receiver.finish().await.unwrap();
             log.close().await.unwrap();
         });
+
+        let place = Place::simulated(1, Latency::None);
+        let (member, send) = (voter(&place, 1, 1), |_, _| std::future::ready(Err("no network")));
+        place.run(member.run(send, |time| place.rt.sleep(time), async {})).unwrap();
     });
     let spans = spans.0.lock().unwrap().spans.clone();
     let mut found: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();

@@ -58,6 +58,11 @@ impl BatchSummary {
         Ok(BatchSummary { header: *batch.header(), effects })
     }
 
+    /// True if it has the voters or kraft.version.
+    pub(crate) fn changes_quorum(&self) -> bool {
+        self.effects.as_ref().is_some_and(|effects| effects.control.is_some())
+    }
+
     pub(crate) fn base(&self) -> Offset {
         Offset(self.header.base_offset)
     }

@@ -3,6 +3,7 @@
 //! A fetch and the leader's own sync each raise it in the same step, with the voters that the log has at that moment. So a voter set counts
 //! from its append on, as in Kafka, and no task has to watch the disk.
 
+use crate::contents::commit_times::CommitTimes;
 use crate::contents::log::Contents;
 use crate::contents::replicas::Replicas;
 use crate::values::election::{ReplicaKey, distinct_voters};
@@ -33,6 +34,11 @@ impl Contents {
         let replicas = self.replicas.as_mut()?;
         replicas.follow_upgrade(&voters);
         Some(step(replicas, &voters))
+    }
+
+    /// `None` unless the log counts for a leadership.
+    pub(crate) fn commit_times(&mut self) -> Option<&mut CommitTimes> {
+        self.replicas.as_mut().map(|replicas| &mut replicas.commit_times)
     }
 
     /// Commits what is durable on a majority of the voters.

@@ -7,6 +7,7 @@
 pub(crate) mod backlog;
 pub(crate) mod catalog;
 pub(crate) mod checked;
+pub(crate) mod commit_times;
 pub(crate) mod control;
 pub(crate) mod epochs;
 pub(crate) mod log;
@@ -16,6 +17,7 @@ pub(crate) mod observed;
 pub(crate) mod recent;
 pub(crate) mod removal;
 pub(crate) mod replicas;
+pub(crate) mod role;
 pub(crate) mod segment;
 pub(crate) mod state;
 pub(crate) mod vote;

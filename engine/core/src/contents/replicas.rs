@@ -1,6 +1,7 @@
 //! What a leader knows of the other logs, and the offset that a majority of the voters has. No I/O.
 #![cfg_attr(not(feature = "loader"), allow(dead_code, reason = "only a `Leadership` counts fetches"))]
 
+use crate::contents::commit_times::CommitTimes;
 use crate::sync::budget::{Budget, Share};
 use crate::values::election::{ReplicaKey, majority_of, one_of_each_majority};
 use crate::values::ids::{Epoch, Offset, SnapshotId};
@@ -33,6 +34,8 @@ pub(crate) struct Replicas {
     /// A large answer to an observer has a share of it. The leader cannot see when that answer has arrived. So the
     /// share ends with the next fetch of that observer, when it is silent, or when its time in transit is over.
     pub(crate) observer_bytes: Arc<Budget>,
+    /// They are here because they end with the leadership.
+    pub(super) commit_times: CommitTimes,
 }
 
 /// A voter or an observer that has fetched; see `Leadership::replicas`.
@@ -140,7 +143,15 @@ impl Report {
 impl Replicas {
     pub(crate) fn new(epoch: Epoch, leader: ReplicaKey) -> Replicas {
         let observer_bytes = Arc::new(Budget::new(OBSERVER_BYTES_MAX));
-        Replicas { epoch, leader, fetched: BTreeMap::new(), fetches: 0, is_upgrading: false, observer_bytes }
+        Replicas {
+            epoch,
+            leader,
+            fetched: BTreeMap::new(),
+            fetches: 0,
+            is_upgrading: false,
+            observer_bytes,
+            commit_times: CommitTimes::new(),
+        }
     }
 
     /// False if another directory fetches for this voter, which a static quorum knows only by its id. Also false for a replica that has the id of a

@@ -180,6 +180,13 @@ impl Loader {
         self.published.with(|published| published.written.clone()?.1.err())
     }
 
+    /// The end of the applied records, also inside a transaction, and the place of the newest image. It asks
+    /// for no image.
+    #[cfg(feature = "metrics")]
+    pub(crate) fn progress(&self) -> (Offset, kraftlog_image::Provenance) {
+        self.published.with(|published| (published.replayed.end(), published.image.provenance()))
+    }
+
     fn start_with(log: &MetadataLog, identity: Option<Arc<IdentityFiles>>) -> Result<Loader, LoadError> {
         let published = Arc::new(Observed::new(Published::default()));
         let demand = Arc::new(Demand::new());

@@ -94,6 +94,7 @@ impl MetadataLog {
     pub fn resign(&self) {
         self.shared().log_queue.with(|order, _| order.end_leadership());
         self.shared().contents.wake_all();
+        self.shared().report_role();
     }
 
     /// Begins `epoch` as leader: from then on `append_as_leader` accepts batches of it. Most callers use

@@ -42,6 +42,14 @@ impl MetadataLog {
         cause
     }
 
+    /// The mean and the maximum. `None` unless this log leads, and has committed something lately.
+    #[cfg(feature = "metrics")]
+    pub(crate) fn recent_commit_latency(&self) -> Option<(std::time::Duration, std::time::Duration)> {
+        let recent =
+            self.shared().contents.change_quietly(|contents| Some(contents.commit_times()?.recent))?;
+        recent.mean_and_max(self.rt().monotonic())
+    }
+
     pub(crate) fn now(&self) -> Moment {
         Moment { wall_ms: self.now_ms(), monotonic: self.rt().monotonic() }
     }
@@ -128,6 +136,7 @@ impl MetadataLog {
             // Most fetches come from observers, which commit nothing.
             if is_voter {
                 contents.commit_by_majority();
+                self.shared().record_commits(contents);
             }
             let was_awaited = noted.transpose()? == Some(true);
             Ok((is_prefix, was_awaited || contents.ends().high_watermark > before))

@@ -24,6 +24,8 @@ pub(crate) mod publish_metrics;
 pub(crate) mod read;
 pub(crate) mod replace;
 pub(crate) mod replay;
+#[cfg(feature = "loader")]
+mod role_steps;
 pub(crate) mod snapshot;
 pub(crate) mod ticket;
 pub(crate) mod truncate;

@@ -33,6 +33,11 @@ impl MetadataLog {
 
     /// As [`publish_metrics`](MetadataLog::publish_metrics), with these labels on every series, such as `[("node", "1")]`.
     pub fn publish_metrics_with(&self, labels: &[(&str, &str)]) {
+        self.publish_metrics_and(labels, |_| {});
+    }
+
+    /// `more` adds the gauges of the owner of the log.
+    pub(crate) fn publish_metrics_and(&self, labels: &[(&str, &str)], more: impl FnOnce(&Publisher<'_>)) {
         // Locked before the values are read, so that two calls cannot publish them in the wrong order.
         let mut published = self.metrics().published.lock().unwrap_or_else(PoisonError::into_inner);
         let mut out = Publisher { labels, published: &mut published };
@@ -43,6 +48,7 @@ impl MetadataLog {
             out.latency(name, text.trim(), &latency);
         }
         self.publish_gauges(&out);
+        more(&out);
     }
 
     fn publish_gauges(&self, out: &Publisher<'_>) {
@@ -66,9 +72,7 @@ impl MetadataLog {
             ("log_end_epoch", "Newest epoch of the log.", i64::from(self.last_epoch().0)),
             ("high_watermark", "High watermark; -1 while it is not known.", high_watermark),
         ] {
-            for prefix in RAFT_PREFIXES {
-                out.gauge(&format!("{prefix}_{name}"), &[], text, value);
-            }
+            out.raft_gauge(name, text, value as f64);
         }
         for (name, text, value) in [
             ("kafka_log_log_logstartoffset", "Log start offset.", ends.start.0),
@@ -82,7 +86,7 @@ impl MetadataLog {
 }
 
 /// One call of `publish_metrics_with`.
-struct Publisher<'a> {
+pub(crate) struct Publisher<'a> {
     labels: &'a [(&'a str, &'a str)],
     published: &'a mut HashMap<(String, Vec<Label>), u64>,
 }
@@ -95,9 +99,20 @@ impl Publisher<'_> {
             .collect()
     }
 
-    fn gauge(&self, name: &str, labels: &[(&str, &str)], text: &'static str, value: i64) {
+    pub(crate) fn gauge(&self, name: &str, labels: &[(&str, &str)], text: &'static str, value: i64) {
+        self.set_gauge(name, labels, text, value as f64);
+    }
+
+    /// One of Kafka's `raft-metrics`, in both spellings.
+    pub(crate) fn raft_gauge(&self, name: &str, text: &'static str, value: f64) {
+        for prefix in RAFT_PREFIXES {
+            self.set_gauge(&format!("{prefix}_{name}"), &[], text, value);
+        }
+    }
+
+    fn set_gauge(&self, name: &str, labels: &[(&str, &str)], text: &'static str, value: f64) {
         metrics::describe_gauge!(name.to_owned(), text);
-        metrics::gauge!(target: target!(), name.to_owned(), self.labels(labels)).set(value as f64);
+        metrics::gauge!(target: target!(), name.to_owned(), self.labels(labels)).set(value);
     }
 
     /// Returns what was added since the last call.

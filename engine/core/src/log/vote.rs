@@ -79,6 +79,7 @@ impl MetadataLog {
         })?;
         // Tasks that wait for a commit learn of the end of their leadership also if the disk hangs.
         self.shared().contents.wake_all();
+        self.shared().report_role();
 
         self.shared().answer(written).await?
     }

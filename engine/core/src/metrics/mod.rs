@@ -5,6 +5,7 @@
 //! Any thread records and reads them, without a lock.
 
 pub(crate) mod latency;
+pub(crate) mod recent;
 mod writes;
 
 use crate::sync::{AtomicU64, Ordering};
@@ -105,6 +106,8 @@ metrics! {
         sync_latency, "kraftlog_sync_microseconds";
         /// From the call of a read until its answer, for each read that went to the disk.
         read_latency, "kraftlog_read_microseconds";
+        /// From the first append of a group until its commit, while a `Leadership` lasts.
+        commit_latency, "kraftlog_commit_microseconds";
     }
 }
 

@@ -122,6 +122,7 @@ impl Member {
         };
 
         let member = Member { inner: Arc::new(inner) };
+        member.log().report_as(member.key());
         member.mark_what_was_lost().await?;
         member.warn_of_configuration();
         Ok(member)
@@ -231,7 +232,7 @@ impl Member {
 
     pub(super) fn warn_once(&self, text: String) {
         if self.inner.contact.lock().note_warning(&text) {
-            tracing::warn!(target: target!(), "{text}");
+            tracing::warn!(target: target!(), node = self.id().0, "{text}");
         }
     }
 

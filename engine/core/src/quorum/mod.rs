@@ -31,6 +31,8 @@ mod follower;
 mod leader;
 mod member;
 mod messages;
+#[cfg(feature = "metrics")]
+mod publish_metrics;
 mod run;
 mod suspicions;
 

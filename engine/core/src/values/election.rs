@@ -21,7 +21,6 @@ impl ReplicaKey {
     }
 
     /// The voter that this replica is.
-    #[cfg(feature = "loader")]
     pub(crate) fn entry_in<'a>(self, voters: impl IntoIterator<Item = &'a Voter>) -> Option<&'a Voter> {
         voters.into_iter().find(|voter| ReplicaKey::from(*voter).names(self))
     }

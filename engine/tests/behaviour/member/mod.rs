@@ -12,7 +12,7 @@ mod leading;
 mod lost_disks;
 mod lost_log;
 mod new_voters;
-mod nodes;
+pub(crate) mod nodes;
 mod old_clusters;
 mod own_registration;
 mod refused_records;

@@ -29,7 +29,7 @@ pub(super) fn static_config(place: &Place, id: i32, voters: i32) -> NodeConfig {
 }
 
 /// A new member of a static quorum with the voters 1 to `voters`.
-pub(super) fn voter(place: &Place, id: i32, voters: i32) -> Member {
+pub(crate) fn voter(place: &Place, id: i32, voters: i32) -> Member {
     formatted(place, FormatRequest::new(static_config(place, id, voters), CLUSTER))
 }
 

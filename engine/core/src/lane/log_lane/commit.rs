@@ -43,12 +43,14 @@
 //! A call that both writes and syncs does not tell which of the two has failed, so each error fences the log, even `ENOSPC`.
 //! The call needs new space only if the file shares blocks, as after `cp --reflink` on xfs.
 
+use crate::contents::checked::BatchSummary;
 use crate::lane::log_lane::roll::must_roll;
 use crate::lane::log_lane::shared_batches::share_batches;
 use crate::lane::patience::Expected;
 use crate::lane::shared::failure::{Failed, Failure};
 use crate::lane::shared::ops::{AppendOp, LogOp};
 use crate::lane::shared::order::Order;
+use crate::lane::shared::quorum_events::VoterSource;
 use crate::lane::shared::state::LogLane;
 use crate::metrics::Metrics;
 use crate::values::ids::Epoch;
@@ -111,6 +113,9 @@ impl LogLane {
                 self.shared.metrics.writes.durable(begun, now);
                 self.shared.fastest_commit.add(u64::try_from(spent.as_nanos()).unwrap_or(u64::MAX));
                 self.patience.synced(spent);
+                if self.changes_quorum(group) {
+                    self.shared.report_voters(VoterSource::Record);
+                }
 
                 // In a task, the answers to the other tasks wake no thread.
                 move_to_task().await;
@@ -126,6 +131,11 @@ impl LogLane {
                 self.fail_appends(group, AppendError::Fenced(fenced));
             }
         }
+    }
+
+    fn changes_quorum(&self, group: Group) -> bool {
+        let mut batches = appends(&self.pending).take(group.appends).flat_map(|op| op.batches.iter());
+        batches.any(BatchSummary::changes_quorum)
     }
 
     /// Selects the next group, and joins its small appends.
@@ -255,6 +265,12 @@ impl LogLane {
             contents.progress(|contents| {
                 contents.has_unwritten_group = when == Publish::DuringWrite;
                 ops().for_each(|op| contents.append(op.bytes.clone(), op.batches.iter()));
+
+                // A `Leadership` has a watch, so each of its groups comes here.
+                let end = contents.ends().end;
+                if let (Some(times), Some(first)) = (contents.commit_times(), ops().next()) {
+                    times.add_group(end, first.called);
+                }
             });
         };
 
@@ -288,6 +304,7 @@ impl LogLane {
                 }
             }
             contents.synced(contents.ends().end);
+            self.shared.record_commits(contents);
         });
         Ok(())
     }
@@ -355,6 +372,7 @@ impl LogLane {
             self.note_failure(order, &failed, error.clone())
         });
         self.pending = rest;
+        self.shared.report_role();
         self.shared.contents.wake_all();
 
         let later = match &error {

@@ -36,6 +36,7 @@ impl LogLane {
             }
         });
 
+        self.shared.report_role();
         self.shared.contents.wake_all();
         begun
     }
@@ -69,7 +70,7 @@ impl LogLane {
         self.epochs_on_disk = epochs.last();
         self.shared.contents.change_quietly(|contents| contents.begin_epoch(op.epoch));
         self.vote.begun(op.epoch);
-        tracing::info!(target: target!(), epoch = %op.epoch, "epoch begun as leader");
+        tracing::info!(target: target!(), node = self.shared.node(), epoch = %op.epoch, "epoch begun as leader");
         Ok(())
     }
 

@@ -32,6 +32,7 @@ use crate::files::steps::remove_segment;
 use crate::lane::cleaning_lane::start_cleaning_if_needed;
 use crate::lane::shared::ops::{InstallOp, VerifiedSnapshot};
 use crate::lane::shared::order::Hold;
+use crate::lane::shared::quorum_events::VoterSource;
 use crate::lane::shared::received::{Belongs, check_received, is_ahead};
 use crate::lane::shared::snapshots::check_is_newer;
 use crate::lane::shared::state::LogLane;
@@ -153,6 +154,7 @@ impl LogLane {
         }
         let removed =
             self.shared.contents.change(|contents| replace(contents, id, &snapshot.head, snapshot.bytes));
+        self.shared.report_voters(VoterSource::Snapshot);
         self.has_removed_epochs = true;
         self.shared.snapshots.verified(id);
         removed.snapshots.iter().for_each(|older| self.shared.snapshots.forgotten(*older));
@@ -164,7 +166,7 @@ impl LogLane {
         if let Some(fenced) = self.shared.fenced() {
             return Err(fenced.clone().into());
         }
-        tracing::info!(target: target!(), %id, start = %was.start, end = %was.end, "a snapshot has replaced the log");
+        tracing::info!(target: target!(), node = self.shared.node(), %id, start = %was.start, end = %was.end, "a snapshot has replaced the log");
         Ok(())
     }
 

@@ -15,6 +15,7 @@ use crate::files::steps::remove_segment;
 use crate::lane::log_lane::commit::newest_epoch;
 use crate::lane::shared::ops::{Asked, LogOp, TruncateTo};
 use crate::lane::shared::order::Order;
+use crate::lane::shared::quorum_events::VoterSource;
 use crate::lane::shared::state::LogLane;
 use crate::recover::read::index_files::IndexFiles;
 use crate::values::error::reason;
@@ -51,6 +52,7 @@ impl LogLane {
         // They may be those of a leader, whose leadership continues if the vote that has ended it fails.
         let failure =
             self.shared.log_queue.with(|order, _| self.note_failure(order, &failed, AppendError::Truncated));
+        self.shared.report_role();
         for op in failed {
             self.answer_failed(op, AppendError::Truncated, &failure);
         }
@@ -128,11 +130,12 @@ impl LogLane {
             return Err(self.not_truncated(cause));
         }
         let removed = self.shared.contents.change(|contents| contents.truncate(to));
+        self.shared.report_voters(VoterSource::Truncation);
         self.shared.close_removed_files();
         drop(spare);
         match self.remove_after(to, &removed).await {
             Ok(()) => {
-                tracing::info!(target: target!(), end = %to.offset, was = %end, "log truncated");
+                tracing::info!(target: target!(), node = self.shared.node(), end = %to.offset, was = %end, "log truncated");
                 Ok(to.offset)
             }
             Err(cause) => Err(TruncateError::Fenced(self.shared.fence(cause))),

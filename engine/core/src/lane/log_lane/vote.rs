@@ -27,6 +27,7 @@ impl LogLane {
             }
         });
 
+        self.shared.report_role();
         self.shared.contents.wake_all();
         written
     }
@@ -138,7 +139,7 @@ impl LogLane {
         self.fence_if_other_vote().await.map_err(|cause| self.vote_failed(cause))?;
         let replaced = self.replace_or_free(names::QUORUM_STATE, &state.format()).await;
         replaced.map_err(|cause| self.vote_failed(cause))?;
-        tracing::info!(target: target!(), epoch = state.leader_epoch, leader = ?state.leader_id, "quorum-state replaced");
+        tracing::info!(target: target!(), node = self.shared.node(), epoch = state.leader_epoch, leader = ?state.leader_id, "quorum-state replaced");
         self.vote.recorded(state.clone());
         Ok(())
     }

@@ -92,7 +92,6 @@ impl Failure {
     }
 
     /// The error, if appends of this epoch have failed.
-    #[cfg(feature = "loader")]
     pub(crate) fn error_in(&self, epoch: Epoch) -> Option<Arc<AppendError>> {
         (self.epoch == epoch).then(|| Arc::clone(&self.error))
     }

@@ -64,6 +64,7 @@ impl Shared {
         self.cleaning.queue().close_for(reason);
         self.contents.close();
         self.budget.close();
+        self.report_role();
     }
 
     /// Raises the fence, and ends all lanes.

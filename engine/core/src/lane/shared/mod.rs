@@ -8,6 +8,7 @@ pub(crate) mod failure;
 pub(crate) mod lifetime;
 pub(crate) mod ops;
 pub(crate) mod order;
+pub(crate) mod quorum_events;
 pub(crate) mod received;
 pub(crate) mod small_batches;
 pub(crate) mod snapshot_ops;

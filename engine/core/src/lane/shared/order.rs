@@ -3,6 +3,7 @@
 use crate::contents::log::Contents;
 use crate::contents::vote::Forgotten;
 use crate::lane::shared::failure::{Failure, KnownFailures};
+use crate::lane::shared::quorum_events::Reported;
 use crate::lane::shared::small_batches::SmallBatches;
 use crate::values::election::Election;
 use crate::values::ids::{Epoch, NodeId, Offset};
@@ -38,6 +39,8 @@ pub(crate) struct Order {
     pub(crate) turn: u64,
     /// It is here so that an append needs no second lock.
     pub(crate) small_batches: SmallBatches,
+    /// `None` unless the log belongs to a `Member`.
+    pub(crate) reported: Option<Box<Reported>>,
 }
 
 impl Order {
@@ -55,6 +58,7 @@ impl Order {
             holds: 0,
             turn: 0,
             small_batches: SmallBatches::default(),
+            reported: None,
         }
     }
 

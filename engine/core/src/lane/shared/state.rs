@@ -75,7 +75,21 @@ impl Shared {
     pub(crate) fn fence(&self, cause: IoError) -> Fenced {
         let fenced = self.fence.raise(cause);
         self.contents.wake_all();
+        self.report_role();
         fenced
+    }
+
+    /// To be called after each step that can commit the records of a leader.
+    pub(crate) fn record_commits(&self, contents: &mut Contents) {
+        let high_watermark = contents.ends().high_watermark;
+        if let Some(times) = contents.commit_times() {
+            times.record_up_to(high_watermark, &*self.rt, &self.metrics.commit_latency);
+        }
+    }
+
+    /// For the field `node` of an event.
+    pub(crate) fn node(&self) -> Option<i32> {
+        self.config.node_id.map(|id| id.0)
     }
 
     /// The fence, if there is one.

@@ -93,6 +93,8 @@ impl Member {
     {
         self.inner.contact.lock().begin_campaign();
         let mut round = Round::pre_votes(self, election).ok_or(QuorumError::NotAVoter { node: self.id() })?;
+        self.log().note_leader_missing(election);
+
         if round.is_alone() {
             self.check_may_lead_alone().await?;
         } else if let Some(write) = self.slow_write() {

@@ -165,7 +165,7 @@ impl<'a> Round<'a> {
                 tally.missing.push(voter);
                 continue;
             };
-            tracing::info!(target: "kraftlog::quorum::round", %voter, is_pre_vote = self.is_pre_vote, result = ?answer.result, "a voter has answered");
+            tracing::info!(target: "kraftlog::quorum::round", node = self.member.id().0, epoch = self.election.epoch.0, %voter, is_pre_vote = self.is_pre_vote, result = ?answer.result, "a voter has answered");
 
             self.member.learn(&answer).await?;
             self.note(&answer, &mut tally);
@@ -203,7 +203,7 @@ impl<'a> Round<'a> {
 fn belongs_to(answer: &Answer<VoteRequest, bool>, request: &VoteRequest) -> bool {
     let belongs = answer.request == *request && answer.from == request.voter.id;
     if !belongs {
-        tracing::warn!(target: "kraftlog::quorum::round", voter = %request.voter.id, "the answer to a vote has another request or sender, and does not count");
+        tracing::warn!(target: "kraftlog::quorum::round", node = request.candidate.id.0, voter = %request.voter.id, "the answer to a vote has another request or sender, and does not count");
     }
     belongs
 }

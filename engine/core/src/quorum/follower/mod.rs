@@ -119,6 +119,7 @@ impl Follower {
         }
         applied?;
 
+        self.member.log().note_leader_serves();
         self.heard = Arc::new(leader.epoch);
         let mut contact = self.member.inner.contact.lock();
         contact.heard = Arc::downgrade(&self.heard);

@@ -51,6 +51,6 @@ impl LeaderState {
 
 impl Drop for LeaderState {
     fn drop(&mut self) {
-        self.term.end();
+        self.term.end_because("its `Leadership` was dropped");
     }
 }

@@ -255,7 +255,7 @@ impl Leadership {
             successors: self.successors(),
         });
 
-        self.term().end();
+        self.term().end_because("it was asked to resign");
         request.clone()
     }
 
@@ -328,6 +328,7 @@ impl Leadership {
     }
 
     pub(crate) fn step_down(&self, reason: QuorumError) -> EngineError {
+        self.term().explain_end(&reason);
         let _ = self.resign();
         self.member().note_obstacle(reason.clone());
         reason.into()

@@ -10,6 +10,7 @@ use crate::quorum::error::QuorumError;
 use crate::values::election::ReplicaKey;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::append::AppendError;
+use std::fmt::Display;
 
 #[derive(Debug, Clone)]
 pub(crate) struct Term {
@@ -29,11 +30,24 @@ impl Term {
         QuorumError::Ended { epoch: self.epoch, cause: self.log.stop_leading(self.epoch) }.into()
     }
 
+    /// As [`end`](Term::end), and emits the event of the new role. So the caller must hold no lock.
+    pub(crate) fn end_because(&self, cause: &str) {
+        self.explain_end(cause);
+        self.end();
+        self.log.report_role();
+    }
+
+    /// Gives that event its cause. The first one counts.
+    pub(super) fn explain_end(&self, cause: impl Display) {
+        self.log.explain_end(self.epoch, format!("{cause:#}"));
+    }
+
     /// Ends the term after a step has failed. If it had ended before, that is the better explanation.
     pub(super) fn end_after(&self, error: impl Into<EngineError>) -> EngineError {
-        let earlier = self.check().err();
+        let error = self.check().err().unwrap_or_else(|| error.into());
+        self.explain_end(&error);
         self.end();
-        earlier.unwrap_or_else(|| error.into())
+        error
     }
 
     pub(crate) fn with_replicas<T>(

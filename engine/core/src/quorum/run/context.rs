@@ -115,7 +115,7 @@ impl<C: Calls> Context<C> {
         let reason = match self.timeout(limit, answered).await {
             Some(Ok(response)) => {
                 if self.silent.lock().remove(to) {
-                    tracing::info!(target: target!(), "{to} answers again");
+                    tracing::info!(target: target!(), node = self.member.id().0, "{to} answers again");
                 }
                 return Some(response);
             }
@@ -123,7 +123,7 @@ impl<C: Calls> Context<C> {
             None => format!("timeout after {} ms; it is down, or the link is slow", limit.as_millis()),
         };
         if self.silent.lock().insert(to.clone()) {
-            tracing::warn!(target: target!(), "no answer from {to}: {reason}");
+            tracing::warn!(target: target!(), node = self.member.id().0, "no answer from {to}: {reason}");
         }
         None
     }

@@ -88,6 +88,7 @@ async fn campaigns(context: &Context<impl Calls>, mut timeout: Duration) -> Resu
 async fn campaign(context: &Context<impl Calls>, limit: Duration) -> Result<Option<Leadership>, EngineError> {
     let member = &context.member;
     if !member.is_voter() {
+        member.log().note_leader_missing(member.election());
         member.note_obstacle(member.obstacle().unwrap_or(QuorumError::NoLeader));
         return Ok(None);
     }

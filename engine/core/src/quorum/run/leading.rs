@@ -155,6 +155,6 @@ async fn announce(context: &Context<impl Calls>, leadership: &Leadership, voter:
 
 impl Drop for EndOnDrop {
     fn drop(&mut self) {
-        self.0.term().end();
+        self.0.term().end_because("the future of `run` was dropped");
     }
 }

@@ -15,12 +15,14 @@ use super::error::QuorumError;
 use super::member::Member;
 use super::messages::{Refusal, Request, Response};
 use crate::error::EngineError;
+use crate::values::target::target;
 use context::{Calls, Context, first_of};
 use futures_util::future::{Either, FutureExt, maybe_done};
 use std::fmt::Display;
 use std::future::pending;
 use std::pin::{Pin, pin};
 use std::time::Duration;
+use tracing::Instrument;
 
 impl Member {
     /// Runs this voter or observer until `stop` ends: it finds the leader, follows, campaigns, leads, and
@@ -63,7 +65,10 @@ impl Member {
             stop.await;
             Ok(())
         };
-        Box::pin(follow_and_lead(&context, pin!(first_of(stopped, watch_loader(&context))))).await
+        let span = tracing::info_span!(target: target!(), "kraftlog.run", node = self.id().0);
+        Box::pin(follow_and_lead(&context, pin!(first_of(stopped, watch_loader(&context)))))
+            .instrument(span)
+            .await
     }
 
     /// Answers a request of another node, in any role. What the response promises is durable.

@@ -3,6 +3,7 @@
 mod elections;
 mod growth;
 mod links;
+mod observed;
 mod outages;
 mod reads;
 mod room;

@@ -1,0 +1,190 @@
+//! One event of `tracing` for each change of the role or of the voters of a `Member`. A bare log has none.
+//!
+//! Each step that may have changed something calls [`report_role`](Shared::report_role) or
+//! [`report_voters`](Shared::report_voters), without a lock. These compare the log with what was reported
+//! last, so a further call does no harm.
+//!
+//! The events follow after the locks are released. So two threads that report at the same moment can
+//! emit their events in the wrong order.
+
+use crate::contents::log::Contents;
+use crate::contents::role::{QuorumRole, RoleFacts, RoleState};
+use crate::lane::shared::order::Order;
+use crate::lane::shared::state::Shared;
+use crate::values::config::Role;
+use crate::values::election::{Election, ReplicaKey, distinct_voters};
+use crate::values::error::with_causes;
+use crate::values::ids::{Endpoint, Epoch, Voter};
+use crate::values::target::target;
+
+/// What the events have said so far, and what only the member knows. The lock of the queue guards it.
+#[derive(Debug)]
+pub(crate) struct Reported {
+    key: ReplicaKey,
+    /// `None` before the first event.
+    state: Option<RoleState>,
+    voters: VoterState,
+    /// The election in which the node has waited for a leader in vain.
+    pub(crate) misses_leader_in: Option<Election>,
+    /// Why the member ends the leadership that was reported last.
+    end_cause: Option<String>,
+}
+
+/// Also if it is not committed.
+#[derive(Debug, Clone)]
+struct VoterState {
+    kraft_version: i16,
+    /// Sorted by id.
+    entries: Vec<Voter>,
+}
+
+/// What may have changed the voters.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum VoterSource {
+    Record,
+    Truncation,
+    Snapshot,
+}
+
+#[cfg(feature = "loader")]
+impl Reported {
+    pub(crate) fn new(key: ReplicaKey, contents: &Contents) -> Reported {
+        let voters = VoterState::of(contents);
+        Reported { key, state: None, voters, misses_leader_in: None, end_cause: None }
+    }
+
+    /// The first cause counts.
+    pub(crate) fn explain_end(&mut self, epoch: Epoch, cause: String) {
+        if self.state.is_some_and(|state| state.role == QuorumRole::Leader && state.epoch == epoch) {
+            self.end_cause.get_or_insert(cause);
+        }
+    }
+}
+
+impl Shared {
+    /// `None` unless the log belongs to a member. To be called with the lock of the queue.
+    pub(crate) fn role_state(&self, order: &Order) -> Option<RoleState> {
+        let reported = order.reported.as_ref()?;
+        let node = reported.key.id;
+        let election = self.contents.with(|contents| order.election(Some(node), contents));
+        let recorded = order.recorded.filter(|recorded| recorded.epoch == election.epoch);
+
+        let facts = RoleFacts {
+            node,
+            election,
+            is_voter: self.config.role == Role::Voter
+                && reported.key.entry_in(&reported.voters.entries).is_some(),
+            is_recorded_leader: recorded.is_some_and(|recorded| recorded.leader == Some(node)),
+            misses_leader: reported.misses_leader_in == Some(election),
+            is_stopped: self.fenced().is_some() || self.check_open().is_err(),
+        };
+        Some(facts.state_after(reported.state))
+    }
+
+    /// Emits an event if the role, the epoch, or the leader has changed.
+    pub(crate) fn report_role(&self) {
+        let change = self.log_queue.with(|order, _| {
+            let state = self.role_state(order)?;
+            let reported = order.reported.as_mut().filter(|reported| reported.state != Some(state))?;
+
+            let before = reported.state.replace(state);
+            let (node, voters, given) = (reported.key.id, reported.voters.ids(), reported.end_cause.take());
+            let led = before.filter(|before| before.role == QuorumRole::Leader);
+            let cause = led.and_then(|led| self.cause_of_end(order, led.epoch).or(given));
+            Some((node, before, state, voters, cause))
+        });
+        let Some((node, before, state, voters, cause)) = change else { return };
+
+        tracing::info!(
+            target: target!(),
+            node = node.0,
+            role = state.role.name(),
+            was = before.map(|before| before.role.name()),
+            epoch = state.epoch.0,
+            leader = state.leader.map(|leader| leader.0),
+            is_voter = state.is_voter,
+            ?voters,
+            cause,
+            "the node has a new role or epoch"
+        );
+    }
+
+    /// Emits an event for each voter that has changed, and for kraft.version. Only the log lane changes them.
+    pub(crate) fn report_voters(&self, source: VoterSource) {
+        let change = self.log_queue.with(|order, _| {
+            let epoch = self.role_state(order)?.epoch;
+            let reported = order.reported.as_mut()?;
+
+            let now = self.contents.with(VoterState::of);
+            let before = std::mem::replace(&mut reported.voters, now.clone());
+            Some((reported.key.id.0, epoch.0, before, now))
+        });
+        let Some((node, epoch, before, now)) = change else { return };
+        let (by, voters) = (source.name(), now.ids());
+
+        if now.kraft_version != before.kraft_version {
+            let (kraft_version, was) = (now.kraft_version, before.kraft_version);
+            tracing::info!(target: target!(), node, epoch, kraft_version, was, by, "kraft.version has changed");
+        }
+        for (entry, change) in now.changes_since(&before) {
+            let (voter, directory_id) = (entry.id, entry.directory_id);
+            let addresses = Vec::from_iter(entry.endpoints.iter().map(Endpoint::address));
+            tracing::info!(target: target!(), node, epoch, voter, %directory_id, ?addresses, ?voters, by, "a voter was {change}");
+        }
+        self.report_role();
+    }
+
+    /// Why the log itself has ended the leadership of this epoch.
+    fn cause_of_end(&self, order: &Order, epoch: Epoch) -> Option<String> {
+        if let Some(fenced) = self.fenced() {
+            Some(with_causes(fenced))
+        } else if let Some(error) = order.failure.as_ref().and_then(|failure| failure.error_in(epoch)) {
+            Some(with_causes(&*error))
+        } else if order.has_passed(epoch) {
+            Some("it has heard of a newer epoch".to_owned())
+        } else {
+            self.check_open().err().map(|_| "the log is closed".to_owned())
+        }
+    }
+}
+
+impl VoterState {
+    fn of(contents: &Contents) -> VoterState {
+        let control = contents.control();
+        let set = control.last_voters().map(|(_, set)| set);
+
+        let mut entries = Vec::from_iter(set.into_iter().flat_map(distinct_voters).cloned());
+        entries.sort_by_key(|voter| voter.id);
+        VoterState { kraft_version: control.last_kraft_version(), entries }
+    }
+
+    fn ids(&self) -> Vec<i32> {
+        self.entries.iter().map(|voter| voter.id).collect()
+    }
+
+    fn find(&self, id: i32) -> Option<&Voter> {
+        self.entries.iter().find(|voter| voter.id == id)
+    }
+
+    fn changes_since<'a>(
+        &'a self,
+        before: &'a VoterState,
+    ) -> impl Iterator<Item = (&'a Voter, &'static str)> {
+        let removed = before.entries.iter().filter(|old| self.find(old.id).is_none());
+        let others = self.entries.iter().filter_map(|new| match before.find(new.id) {
+            None => Some((new, "added")),
+            Some(old) => (old != new).then_some((new, "updated")),
+        });
+        removed.map(|old| (old, "removed")).chain(others)
+    }
+}
+
+impl VoterSource {
+    fn name(self) -> &'static str {
+        match self {
+            VoterSource::Record => "record",
+            VoterSource::Truncation => "truncation",
+            VoterSource::Snapshot => "snapshot",
+        }
+    }
+}
