@@ -4,7 +4,7 @@ use super::demand::Demand;
 use super::error::LoadError;
 use super::follow::{LANE, LoaderLane};
 use super::published::Published;
-use super::snapshots::{self, id_of};
+use super::snapshots::{self, WantedBy, id_of};
 use super::status::LoaderStatus;
 use crate::bootstrap::ReplayedState;
 use crate::contents::observed::Observed;
@@ -157,7 +157,7 @@ impl Loader {
             if image.provenance().end_offset == 0 {
                 image.snapshot_records()?;
             }
-            if let Some(written) = snapshots::begin(&self.log, &self.published, &image) {
+            if let Some(written) = snapshots::begin(&self.log, &self.published, &image, WantedBy::Caller) {
                 return self.log.shared().answer(written).await?;
             }
         }
@@ -176,6 +176,9 @@ impl Loader {
 
     /// Why the last snapshot was not written, for example because the image is [incomplete](Image::incomplete). `None` if it was
     /// written. Without snapshots, the log only grows.
+    ///
+    /// A snapshot that waits for the end of a transaction, or that a newer one or the close has overtaken, changes
+    /// nothing here, unless [`write_snapshot`](Loader::write_snapshot) has asked for it.
     pub fn snapshot_failure(&self) -> Option<LoadError> {
         self.published.with(|published| published.written.clone()?.1.err())
     }

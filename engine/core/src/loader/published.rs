@@ -26,7 +26,7 @@ pub(super) struct Published {
     /// A step that must be repeated clears it, so that nobody waits for that.
     pub(super) may_rest: bool,
     pub(super) is_writing: bool,
-    /// When the last write of a snapshot ended, and its result.
+    /// When the last write of a snapshot ended, and its result. One that the loader has put off does not count.
     pub(super) written: Option<(Duration, Result<Frozen, LoadError>)>,
     /// Why no more images follow.
     pub(super) ended: Option<LoadError>,

@@ -17,7 +17,7 @@ use crate::log::snapshot::write::{Frozen, SnapshotWriter};
 use crate::sync::oneshot::{Receiver, oneshot};
 use crate::values::error::reason;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
-use crate::values::outcome::read::Isolation;
+use crate::values::outcome::read::{Isolation, ReadError};
 use crate::values::snapshot::write_error::SnapshotWriteError;
 use crate::values::target::target;
 use kraftlog_image::Image;
@@ -30,12 +30,18 @@ const CHUNK_BYTES_MAX: usize = 128 << 10;
 /// A snapshot that fails before it has a file is still due. Without a pause, each new image would try it again.
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(60);
 
+/// Who wants a snapshot.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum WantedBy {
+    /// It tries again by itself, so a snapshot that is only [put off](is_put_off) is no failure.
+    Loader,
+    Caller,
+}
+
 pub(super) fn begin_if_due(log: &MetadataLog, published: &Arc<Observed<Published>>) {
     let Published { image, replayed, written, begin_batch, .. } = published.view();
     let is_paused = match written {
-        // This refusal is no disk error, and ends with the transaction.
-        Some((_, Err(LoadError::Snapshot(SnapshotWriteError::InsideTransaction { .. })))) => false,
-        Some((at, Err(_))) => log.rt().monotonic() < at + PAUSE_AFTER_FAILURE,
+        Some((at, Err(error))) => !is_put_off(&error) && log.rt().monotonic() < at + PAUSE_AFTER_FAILURE,
         _ => false,
     };
     if image.metadata_version().is_some()
@@ -44,7 +50,7 @@ pub(super) fn begin_if_due(log: &MetadataLog, published: &Arc<Observed<Published
         && log.latest_snapshot().is_none_or(|latest| latest.end_offset < id_of(&image).end_offset)
         && !is_paused
     {
-        begin(log, published, &image);
+        begin(log, published, &image, WantedBy::Loader);
     }
 }
 
@@ -64,7 +70,7 @@ pub(super) async fn replace_lost(log: &MetadataLog, published: &Arc<Observed<Pub
     loop {
         log.wait_from(Offset(i64::MAX), |_| log.lacks_snapshot().then_some(())).await.ok()?;
         let image = published.wait(when_ready).await?;
-        let written = log.lacks_snapshot().then(|| begin(log, published, &image)).flatten();
+        let written = log.lacks_snapshot().then(|| begin(log, published, &image, WantedBy::Loader)).flatten();
         drop(image);
 
         if let Some(written) = written
@@ -91,11 +97,12 @@ pub(super) fn begin(
     log: &MetadataLog,
     published: &Arc<Observed<Published>>,
     image: &Image,
+    wanted_by: WantedBy,
 ) -> Option<Receiver<Result<Frozen, LoadError>>> {
     if published.change_quietly(|published| std::mem::replace(&mut published.is_writing, true)) {
         return None;
     }
-    let writing = Arc::new(Writing { published: Arc::clone(published), rt: Arc::clone(log.rt()) });
+    let writing = Arc::new(Writing { published: Arc::clone(published), rt: Arc::clone(log.rt()), wanted_by });
     let (answer, written) = oneshot();
     let (in_lane, lane_log, image) = (Arc::clone(&writing), log.for_lane(), image.clone());
     let lane = async move |_, _| answer.send(in_lane.publish(write(&lane_log, &image).await));
@@ -115,6 +122,21 @@ pub(super) async fn existing(log: &MetadataLog, id: SnapshotId) -> Option<Frozen
 
 pub(super) fn id_of(image: &Image) -> SnapshotId {
     SnapshotId { end_offset: Offset(image.provenance().end_offset), epoch: Epoch(image.provenance().epoch) }
+}
+
+/// True if nothing is wrong: a snapshot follows after the transaction or the next start, or another one
+/// has overtaken this one.
+fn is_put_off(error: &LoadError) -> bool {
+    let LoadError::Snapshot(error) = error else { return false };
+    match error {
+        SnapshotWriteError::InsideTransaction { .. }
+        | SnapshotWriteError::AlreadyKnown { .. }
+        | SnapshotWriteError::Outdated { .. }
+        | SnapshotWriteError::BelowLogStart { .. }
+        | SnapshotWriteError::Closed => true,
+        SnapshotWriteError::Read { cause, .. } => matches!(**cause, ReadError::Closed),
+        _ => false,
+    }
 }
 
 /// The zero checkpoint is not state, so it does not count.
@@ -166,11 +188,15 @@ async fn write(log: &MetadataLog, image: &Image) -> Result<Frozen, LoadError> {
 struct Writing {
     published: Arc<Observed<Published>>,
     rt: Arc<dyn Rt>,
+    wanted_by: WantedBy,
 }
 
 impl Writing {
     fn publish(&self, result: Result<Frozen, LoadError>) -> Result<Frozen, LoadError> {
         if let Err(error) = &result {
+            if self.wanted_by == WantedBy::Loader && is_put_off(error) {
+                return result;
+            }
             tracing::warn!(target: target!(), %error, reason = reason(&error), "the image was not written as a snapshot, so older records stay in the log");
         }
         let written = Some((self.rt.monotonic(), result.clone()));

@@ -2,8 +2,10 @@
 //! transaction that begins exactly at the end of its newest snapshot.
 
 use super::images::{commit, topic};
+use crate::observability::{Events, events_of};
 use crate::support::records::{begin, end, version};
-use crate::support::{Place, lead};
+use crate::support::{Place, each_seed, lead};
+use kraftlog::io::sim::Latency;
 use kraftlog::loader::{LoadError, Loader};
 use kraftlog::snapshot::SnapshotWriteError::InsideTransaction;
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
@@ -21,6 +23,61 @@ fn newest(place: &Place, log: &MetadataLog, loader: &Loader) -> Option<Offset> {
     // The first call may only wait for an attempt with an older image.
     (0..2).for_each(|_| place.run(loader.finish_snapshots()));
     log.latest_snapshot().map(|id| id.end_offset)
+}
+
+fn has_warning(events: &Events) -> bool {
+    events.0.iter().any(|event| event["level"] != "INFO")
+}
+
+// A sound node warned of a failed snapshot whenever a transaction had just begun.
+#[test]
+fn a_snapshot_that_waits_for_a_transaction_is_a_failure_only_if_the_caller_has_asked_for_it() {
+    let place = Place::simulated(1, Latency::None);
+    let log = open(&place, 1);
+    lead(&log, 1, 0);
+    log.append_records_and_wait(Epoch(1), [version(33)]).unwrap();
+
+    // Below the log end, only whole steps of the index count for a snapshot.
+    for number in 1..200 {
+        log.append_records_and_wait(Epoch(1), [topic(number)]).unwrap();
+    }
+    let before = log.ends().end;
+    log.append_records_and_wait(Epoch(1), [begin(), topic(200)]).unwrap();
+    let loader = Loader::start_without_node(&log).unwrap();
+
+    log.update_high_watermark(before);
+    let (snapshot, events) = events_of(|| newest(&place, &log, &loader));
+    assert_eq!((snapshot, log.snapshot_due()), (None, Some(before)));
+    assert!(loader.snapshot_failure().is_none() && !has_warning(&events), "{events:?}");
+
+    let (_, events) = events_of(|| place.run(loader.write_snapshot()).unwrap_err());
+    assert!(loader.snapshot_failure().is_some() && has_warning(&events), "{events:?}");
+
+    let after = commit(&log, &[end()]);
+    place.wait_until(|| log.latest_snapshot().is_some_and(|id| id.end_offset == after));
+    place.run(loader.finish_snapshots());
+    assert!(loader.snapshot_failure().is_none());
+}
+
+#[test]
+fn a_snapshot_that_another_one_or_the_close_overtakes_is_no_failure() {
+    for seed in each_seed(0..8) {
+        let place = Place::simulated(seed, Latency::Between(1, 20));
+        let log = open(&place, 1);
+        lead(&log, 1, 0);
+        let loaders = [(); 2].map(|()| Loader::start_without_node(&log).unwrap());
+
+        let ((), events) = events_of(|| {
+            let first = commit(&log, &[version(33), topic(1)]);
+            let ends = loaders.each_ref().map(|loader| newest(&place, &log, loader));
+            assert_eq!(ends[1], Some(first));
+
+            place.run(loaders[0].wait_for(commit(&log, &[topic(2)]))).unwrap();
+            log.close_blocking().unwrap();
+        });
+        assert!(!has_warning(&events), "seed {seed}: {events:?}");
+        assert!(loaders.iter().all(|loader| loader.snapshot_failure().is_none()), "seed {seed}");
+    }
 }
 
 on_every_backend! {
