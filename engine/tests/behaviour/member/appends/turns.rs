@@ -148,3 +148,21 @@ fn a_write_allocates_no_more_than_an_append_of_the_same_record() {
     assert_eq!(allocations(&write), allocations(&append));
     assert!(allocations(&append_with_image) > allocations(&append));
 }
+
+// The lane frees the queue a moment after the commit, and a write in between got `Retry`.
+#[test]
+fn a_write_directly_after_one_that_has_filled_the_queue_is_not_refused() {
+    for way in [Way::Portable, Way::TaskHelper] {
+        let place = Place::new(way);
+        let (_node, leadership) = only_leader(&place, |options| options.queue_bytes_max = 1000);
+        let record = config(0, "a", Some(&"b".repeat(2000)));
+
+        for _ in 0..200 {
+            let write = leadership.write(|_, records| {
+                records.push(decode(&record));
+                Ok(())
+            });
+            place.run(write).unwrap();
+        }
+    }
+}
