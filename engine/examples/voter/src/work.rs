@@ -1,11 +1,13 @@
 //! What this voter does with a leadership. A controller would serve brokers and clients here.
 
 use crate::config::Options;
-use anyhow::{Context, Result};
+use anyhow::Result;
 use futures_util::future::try_join_all;
-use kraftlog::codecs::metadata::{ArrayBuf, ConfigRecord, MetadataRecord, PartitionRecord, TopicRecord};
+use kraftlog::codecs::metadata::{ArrayBuf, ConfigRecord, PartitionRecord, TopicRecord};
 use kraftlog::codecs::uuid::Uuid;
-use kraftlog::quorum::{Leadership, Member};
+use kraftlog::image::Image;
+use kraftlog::quorum::{Leadership, Member, NewRecords};
+use kraftlog::{EngineError, ErrorKind};
 use std::cell::Cell;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
@@ -13,7 +15,8 @@ use tokio::time::{Instant, sleep};
 pub(crate) async fn run(member: &Member, leadership: &Leadership, options: &Options) -> Result<()> {
     for number in 0..options.topics {
         let name = format!("voter-{}-{number}", leadership.epoch());
-        match create_topic(leadership, &name, member.random_id()).await {
+        match leadership.write(|image, records| create_topic(image, records, &name, member.random_id())).await
+        {
             Ok(()) => println!("committed topic {name}"),
             Err(error) => eprintln!("topic {name} is not acknowledged: {error:#}"),
         }
@@ -41,15 +44,19 @@ pub(crate) async fn run(member: &Member, leadership: &Leadership, options: &Opti
     }
 }
 
-async fn create_topic(leadership: &Leadership, name: &str, topic_id: Uuid) -> Result<()> {
-    let image = leadership.image()?;
+fn create_topic(
+    image: &Image,
+    records: &mut NewRecords,
+    name: &str,
+    topic_id: Uuid,
+) -> Result<(), EngineError> {
     let broker = image.brokers().values().find(|broker| !broker.fenced && !broker.in_controlled_shutdown);
-    let broker = broker.context("no broker is active")?;
+    let broker = broker.ok_or_else(|| EngineError::new(ErrorKind::Retry, "no broker is active"))?;
 
     let replicas = ArrayBuf::<i32>::of([broker.id])?;
     let directories = ArrayBuf::<Uuid>::of(broker.log_dirs.first().copied())?;
-    let topic = TopicRecord { name, topic_id, ..TopicRecord::default() };
-    let partition = PartitionRecord {
+    records.push(TopicRecord { name, topic_id, ..TopicRecord::default() });
+    records.push(PartitionRecord {
         topic_id,
         partition_id: 0,
         replicas: replicas.array(),
@@ -59,9 +66,7 @@ async fn create_topic(leadership: &Leadership, name: &str, topic_id: Uuid) -> Re
         leader_epoch: 0,
         partition_epoch: 0,
         ..PartitionRecord::default()
-    };
-
-    leadership.append([MetadataRecord::from(topic), partition.into()])?.committed().await?;
+    });
     Ok(())
 }
 
