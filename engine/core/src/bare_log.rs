@@ -1,4 +1,4 @@
-//! The log without the rules of a quorum, for a program with a consensus of its own.
+//! The log without the rules of a quorum, for a program with records or a consensus of its own.
 //!
 //! Begin with [`MetadataLog`]. Its page has a short program, and the rules that your consensus must keep. Most
 //! programs use a [`Member`] instead, which keeps these rules for them. They need this module only for the
@@ -8,6 +8,7 @@
 //! | --- | --- | --- |
 //! | lock a directory | [`MetadataDir`] | [`DirError`] |
 //! | [open](MetadataLog::open) | [`LogConfig`](crate::LogConfig), [`Role`], [`OpenReport`](crate::OpenReport) | [`OpenError`], [`LogConfigError`] |
+//! | [open without a quorum](MetadataLog::open_alone), [free](MetadataLog::free_before) | [`LogConfig::for_own_records`](crate::LogConfig::for_own_records) | [`EngineError`](crate::EngineError) |
 //! | [vote](MetadataLog::vote) | [`VoteOutcome`], [`QuorumStateFile`] | [`QuorumWriteError`] |
 //! | [lead](MetadataLog::become_leader) | [`FetchAnswer`], [`Validity`] | [`LeadError`], [`EpochError`], [`LeaderChangeError`] |
 //! | [append](MetadataLog#which-append) | [`Ticket`], [`Appended`], [`Permit`] | [`AppendError`] |

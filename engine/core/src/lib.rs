@@ -54,7 +54,7 @@
 //! | [`FormatRequest`](format::FormatRequest) | Describes the format of a new node. |
 //! | [`Loader`] | Keeps the state of the cluster current, and writes snapshots. |
 //! | [`ErrorKind`] | Says what a caller can do about an error. |
-//! | [`bare_log`] | [`MetadataLog`], the log below a member, with its results and errors. It is for a consensus of your own. |
+//! | [`bare_log`] | [`MetadataLog`], the log below a member, with its results and errors. It is for records or a consensus of your own. |
 //!
 #![cfg_attr(feature = "loader", doc = "[`Loader`]: loader::Loader")]
 #![cfg_attr(
@@ -82,6 +82,7 @@
 //! - `serde`: `Serialize` and `Deserialize` for the messages of `quorum`.
 #![forbid(unsafe_code)]
 
+mod alone;
 pub mod bare_log;
 pub mod bootstrap;
 mod contents;

@@ -59,6 +59,7 @@ const LAYERS: [(&str, &[&str]); 9] = [
             "format",
             "loader",
             "error",
+            "alone",
             "quorum",
             "prelude",
             "internal",

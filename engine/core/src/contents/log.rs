@@ -102,6 +102,8 @@ pub(crate) struct Contents {
     snapshots: Catalog,
     /// The other logs, while a `Leadership` counts them. They say nothing about a log that was truncated or replaced since.
     pub(super) replicas: Option<Replicas>,
+    /// The log belongs to no quorum, so what is durable is committed.
+    pub(crate) is_alone: bool,
     fence: Arc<Fence>,
 }
 
@@ -164,6 +166,7 @@ impl Contents {
             recent: RecentBatches::new(recent_bytes_max),
             snapshots,
             replicas: None,
+            is_alone: false,
             fence,
         };
         for segment in segments {

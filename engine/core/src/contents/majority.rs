@@ -1,4 +1,4 @@
-//! The high watermark of a leader that lets the log count its followers.
+//! The high watermark of a leader that lets the log count its followers, and of a log that is alone.
 //!
 //! A fetch and the leader's own sync each raise it in the same step, with the voters that the log has at that moment. So a voter set counts
 //! from its append on, as in Kafka, and no task has to watch the disk.
@@ -14,6 +14,12 @@ impl Contents {
     #[cfg(feature = "loader")]
     pub(crate) fn start_counting(&mut self, replicas: Replicas) {
         self.replicas = Some(replicas);
+    }
+
+    /// From now on, this log is its own majority.
+    pub(crate) fn start_alone(&mut self) {
+        self.is_alone = true;
+        self.commit_by_majority();
     }
 
     /// Returns false if the log did not count for this epoch.
@@ -43,8 +49,12 @@ impl Contents {
 
     /// Commits what is durable on a majority of the voters.
     pub(crate) fn commit_by_majority(&mut self) {
-        let Some(epoch) = self.replicas.as_ref().map(|replicas| replicas.epoch) else { return };
         let own_end = self.ends().durable_end;
+        if self.is_alone {
+            return self.quorum_committed(own_end, own_end);
+        }
+
+        let Some(epoch) = self.replicas.as_ref().map(|replicas| replicas.epoch) else { return };
         let end =
             self.with_replicas(epoch, |replicas, voters| replicas.majority_end(voters, own_end)).flatten();
 

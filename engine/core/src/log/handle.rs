@@ -21,8 +21,32 @@ use std::sync::Arc;
 /// The metadata log of one open directory. Clones share it. Dropping the last one finishes what is queued and frees the
 /// directory.
 ///
-/// This guide is for a program with a consensus of its own. All others use `Member`, which keeps these rules
-/// for them.
+/// This guide is for a program with records or a consensus of its own. All others use `Member`, which keeps these
+/// rules for them.
+///
+/// # Records of your own
+///
+/// Without a quorum, this is a write-ahead log for any bytes:
+///
+/// ```
+/// # use kraftlog_core as kraftlog;
+/// use kraftlog::LogConfig;
+/// use kraftlog::bare_log::MetadataLog;
+///
+/// # let temporary = tempfile::tempdir()?;
+/// # let path = temporary.path();
+/// # kraftlog::io::rt::block_on(async {
+/// let (log, _) = MetadataLog::open_alone(path, LogConfig::for_own_records()).await?; // recovers it from any crash
+/// let appended = log.append_records(log.last_epoch(), ["any bytes"])?.durable().await?; // on stable storage
+/// log.free_before(appended.end()).await?; // when you no longer need the record
+/// log.close().await?;
+/// # Ok::<(), kraftlog::EngineError>(())
+/// # })?;
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+///
+/// In the repository, `engine/examples/own_records.rs` also reads the records after a restart. Of the rest of this guide,
+/// you need only the next section.
 ///
 /// # Which append?
 ///
@@ -40,29 +64,7 @@ use std::sync::Arc;
 /// also the batches of other clients. So it must have the same permissions and file descriptors as the rest
 /// of the process. A thread with a sandbox of its own should use tickets.
 ///
-/// The [other appends](#other-appends) are for special cases. This is the shortest program:
-///
-/// ```
-/// # use kraftlog_core as kraftlog;
-/// use kraftlog::bare_log::{Isolation, MetadataDir, MetadataLog};
-/// use kraftlog::io::BackendChoice;
-/// use kraftlog::{Epoch, LogConfig};
-///
-/// # fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # let temporary = tempfile::tempdir()?;
-/// # let path = temporary.path();
-/// # let record = [1_u8, 20, 0, 0]; // a NoOpRecord
-/// let dir = MetadataDir::open_blocking(path, BackendChoice::Auto)?; // locks the directory
-/// let (log, report) = MetadataLog::open_blocking(dir, LogConfig::default())?; // recovers it from any crash
-/// println!("{report}");
-/// log.initialize_leader_epoch_blocking(Epoch(1))?;
-/// let appended = log.append_records_and_wait(Epoch(1), [record])?; // on stable storage
-/// let read = log.read_blocking(appended.first, Isolation::Uncommitted, 1 << 20)?;
-/// log.close_blocking()?;
-/// # assert!(!read.bytes.is_empty());
-/// # Ok(())
-/// # }
-/// ```
+/// The [other appends](#other-appends) are for special cases.
 ///
 /// # With a consensus of your own
 ///
@@ -294,7 +296,8 @@ impl MetadataLog {
     }
 
     /// Everything below is committed, as far as [`update_high_watermark`](MetadataLog::update_high_watermark) was told.
-    /// After open it is the end of the newest snapshot, or else the log start.
+    /// After open it is the end of the newest snapshot, or else the log start. In a log that
+    /// [is alone](MetadataLog::open_alone), it is the durable end.
     #[doc(alias("commit index"))]
     pub fn high_watermark(&self) -> Offset {
         self.ends().high_watermark

@@ -126,9 +126,8 @@ fn not_built<R: AsRef<[u8]>>(
             }
             too_large(config, bytes, number(last + 1))
         }
-        BuildError::Encode(_) => {
-            AppendError::BadRecord { index, cause: NotKnown::NotARecord(DecodeError::BadValue) }
-        }
+        // The builder has no other reason to refuse a data record without a key.
+        BuildError::Encode(_) => AppendError::BadRecord { index, cause: NotKnown::Empty },
     }
 }
 

@@ -113,7 +113,7 @@ pub struct LogConfig {
     pub uncommitted_records_max: u64,
     /// Check that this build can read the metadata records, at append and while open scans the log. A log of a newer build
     /// is then refused instead of being misread. New snapshots are checked, too: see
-    /// [`SnapshotWriter::append`](crate::snapshot::SnapshotWriter::append). Switch it off for a log that has other records.
+    /// [`SnapshotWriter::append`](crate::snapshot::SnapshotWriter::append). [`for_own_records`](Self::for_own_records) switches it off.
     /// The appends of a `Leadership` then share no batches.
     pub check_records: bool,
     /// The maximum number of threads on which a loader reads a snapshot. Each has a read buffer of up to 9 MiB. `None`: one for each
@@ -179,6 +179,21 @@ pub const SEGMENT_BYTES_MAX: u64 = i32::MAX as u64;
 pub(crate) const ANSWER_BYTES_MAX: usize = 8 << 20;
 
 impl LogConfig {
+    /// The options for a log whose records are not Kafka's. See [`MetadataLog::open_alone`](crate::MetadataLog::open_alone).
+    ///
+    /// A record can have any bytes, but must not be empty. There is no retention, so only your calls remove records.
+    /// A segment has 8 MiB, because space becomes free only in whole segments. For a larger batch, raise
+    /// [`segment_bytes_max`](Self::segment_bytes_max) together with [`batch_bytes_max`](Self::batch_bytes_max).
+    pub fn for_own_records() -> LogConfig {
+        LogConfig {
+            check_records: false,
+            retention_bytes: None,
+            retention_ms: None,
+            segment_bytes_max: 8 << 20,
+            ..LogConfig::default()
+        }
+    }
+
     /// Checks all options against their limits.
     pub(crate) fn check(&self) -> Result<(), LogConfigError> {
         let bytes_max = SEGMENT_BYTES_MAX;

@@ -1,6 +1,7 @@
 //! An open log on a healthy disk: appends, reads, limits, retention, and close.
 
 mod after_close;
+mod alone;
 mod append;
 mod append_and_wait;
 mod close;

@@ -55,13 +55,18 @@ pub enum DeleteError {
     /// The log is closed.
     #[error("the log is closed")]
     Closed,
+    /// [`free_before`](crate::MetadataLog::free_before) needs a log from [`open_alone`](crate::MetadataLog::open_alone).
+    #[error(
+        "this log is not from `open_alone`, so others may need the state of its records; write a snapshot of that state, and call `delete_before`"
+    )]
+    NotAlone,
 }
 
 impl DeleteError {
     /// What the caller can do.
     pub fn kind(&self) -> ErrorKind {
         match self {
-            DeleteError::Unknown { .. } => ErrorKind::Invalid,
+            DeleteError::Unknown { .. } | DeleteError::NotAlone => ErrorKind::Invalid,
             DeleteError::NotCommitted { .. } | DeleteError::Fetched { .. } => ErrorKind::Retry,
             DeleteError::WrongEpoch { .. } | DeleteError::Conflict(_) => ErrorKind::Refused,
             DeleteError::Snapshot(error) => error.kind(),

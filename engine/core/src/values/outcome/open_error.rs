@@ -218,8 +218,8 @@ pub enum OpenError {
         /// The level.
         level: i16,
     },
-    /// A record that only a newer build knows.
-    #[error("{}: the record at offset {offset} has type {api_key} version {version}, which this build does not know; use a newer build", path.display())]
+    /// A record that only a newer build knows, or one that is not Kafka's.
+    #[error("{}: the record at offset {offset} has type {api_key} version {version}, which this build does not know; if Kafka wrote it, use a newer build; a program with records of its own needs `LogConfig::for_own_records`", path.display())]
     UnknownRecordType {
         /// The directory.
         path: PathBuf,
@@ -349,6 +349,16 @@ pub enum OpenError {
         /// The durable end of that log.
         offset: Offset,
     },
+    /// [`open_alone`](crate::MetadataLog::open_alone) has found the identity of a node, a vote, or voters.
+    #[error(
+        "{} shows that the directory belongs to a node of a quorum, and `open_alone` would commit records without that quorum; keep these files, and give your own records another directory",
+        path.display()
+    )]
+    #[non_exhaustive]
+    NotAlone {
+        /// The file, or the folder of a log that has voters.
+        path: PathBuf,
+    },
 }
 
 fn crcs(stored: Option<u32>, computed: Option<u32>) -> String {
@@ -401,6 +411,7 @@ impl OpenError {
             | OpenError::ClusterIdMismatch { .. }
             | OpenError::NodeIdMismatch { .. }
             | OpenError::VoterSetMismatch { .. }
+            | OpenError::NotAlone { .. }
             | OpenError::OtherTopic { .. } => ErrorKind::Refused,
             OpenError::UnsupportedMetadataVersion { .. }
             | OpenError::UnknownRecordType { .. }

@@ -114,6 +114,7 @@ pub(super) fn finding(part_dir: &Path, error: OpenError) -> Result<Option<Findin
         | OpenError::MigrationUnfinished { .. }
         | OpenError::NoSpace { .. }
         | OpenError::NodeIdMismatch { .. }
+        | OpenError::NotAlone { .. }
         | OpenError::FolderLost { .. } => {
             unreachable!("none of the rules that verify calls returns this: {error}")
         }

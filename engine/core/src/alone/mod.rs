@@ -1,0 +1,180 @@
+//! A log without a quorum, for the records of one program: its open, and the removal of its old records.
+//!
+//! Nobody else has these records, so a record is committed when it is durable. The same rule would let a member of a
+//! quorum commit records that the others remove. So the open refuses each directory that shows a node, a vote, or voters.
+//!
+//! No file says that a log is alone, and this module has no write of its own. An open creates the directory, and begins
+//! an epoch. A removal publishes an empty snapshot, and then removes what is before it. A crash between these two steps
+//! leaves the old records in the log.
+
+use crate::error::EngineError;
+use crate::files::dir::{MetadataDir, check_path};
+use crate::log::handle::MetadataLog;
+use crate::recover::decide::decision::recorded_voters;
+use crate::sync::on_lane::on_lane;
+use crate::values::config::{LogConfig, Role};
+use crate::values::error::ErrorKind;
+use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::outcome::delete::DeleteError;
+use crate::values::outcome::open_error::OpenError;
+use crate::values::outcome::open_report::OpenReport;
+use crate::values::outcome::read::Isolation;
+use crate::values::snapshot::write_error::SnapshotWriteError;
+use kraftlog_codecs::batch::BatchHeader;
+use kraftlog_codecs::names::{BOOTSTRAP_CHECKPOINT, META_PROPERTIES, METADATA_PARTITION_DIR, QUORUM_STATE};
+use kraftlog_io::atomic::create_dir_all_durably;
+use kraftlog_io::task::unblock;
+use kraftlog_io::{BackendChoice, Disk, Rt, ThreadRt};
+use std::path::Path;
+
+impl MetadataLog {
+    /// Opens a log that belongs to no quorum, as the write-ahead log of one program. Creates `path` if it is missing,
+    /// locks it, recovers the log from any crash, and begins the next epoch.
+    ///
+    /// Append with the epoch [`last_epoch`](Self::last_epoch). Each record is committed as soon as it is durable, so a
+    /// [`replay`](Self::replay) returns it, and no truncation removes it. Do not vote or follow with such a log.
+    /// See [`MetadataLog`](MetadataLog#records-of-your-own) for an example.
+    ///
+    /// # Errors
+    /// [`OpenError::NotAlone`] for the directory of a node, whose log stays as it is. The kind `Invalid` if `config` has a
+    /// node id, static voters, or the role of an observer. Those of [`MetadataDir::open`], [`open`](Self::open), and
+    /// [`initialize_leader_epoch`](Self::initialize_leader_epoch).
+    ///
+    /// # Cancel safety
+    /// As [`open`](Self::open). The directory may be created anyway.
+    pub async fn open_alone(
+        path: &Path,
+        config: LogConfig,
+    ) -> Result<(MetadataLog, OpenReport), EngineError> {
+        check_config(&config)?;
+        check_path(path)?;
+
+        let new_dir = path.to_path_buf();
+        let (rt, _) =
+            unblock(move || ThreadRt::from_env_or_portable(&new_dir, BackendChoice::Portable)).await?;
+        create_dir(&*rt, path).await?;
+        drop(rt);
+
+        open_locked(MetadataDir::open(path, BackendChoice::Auto).await?, config).await
+    }
+
+    /// Removes the records before `offset` from a log that [is alone](Self::open_alone), and returns the new log start.
+    /// On return, the removal is durable.
+    ///
+    /// The records of one append stay or go together, and only durable ones go. So the log may start below `offset`.
+    /// A file is removed when all its records are; the last segment always stays.
+    ///
+    /// An empty snapshot takes the place of the records, and of all older snapshots. If you keep a state in snapshots,
+    /// call [`delete_before`](Self::delete_before) instead.
+    ///
+    /// # Errors
+    /// [`DeleteError::NotAlone`] for any other log. Those of [`read`](Self::read),
+    /// [`create_snapshot`](Self::create_snapshot), and [`delete_before`](Self::delete_before).
+    ///
+    /// # Cancel safety
+    /// The records may be removed anyway. If not, a replay without an offset may already skip them.
+    pub async fn free_before(&self, offset: Offset) -> Result<Offset, EngineError> {
+        if !self.shared().contents.with(|contents| contents.is_alone) {
+            return Err(DeleteError::NotAlone.into());
+        }
+
+        let offset = offset.min(self.durable_end());
+        loop {
+            let start = self.start_offset();
+            match self.replace_by_snapshot(offset).await {
+                // Another call may have removed what this one was using. Any other error comes again.
+                Err(_) if self.start_offset() > start => {}
+                freed => return freed,
+            }
+        }
+    }
+
+    async fn replace_by_snapshot(&self, offset: Offset) -> Result<Offset, EngineError> {
+        if let Some(id) = self.last_batch_end(offset).await? {
+            let written = async { self.create_snapshot(id).await?.freeze().await };
+            match written.await {
+                Ok(_)
+                | Err(SnapshotWriteError::AlreadyKnown { .. } | SnapshotWriteError::Outdated { .. }) => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+
+        // Also if the log starts there already: an earlier call may have left files.
+        match self.snapshots().into_iter().rfind(|(id, _)| id.end_offset <= offset) {
+            Some((id, _)) => Ok(self.delete_before(id).await?),
+            None => Ok(self.start_offset()),
+        }
+    }
+
+    /// The end of the last batch that is completely below `offset`. `None` if the log has no such batch.
+    async fn last_batch_end(&self, offset: Offset) -> Result<Option<SnapshotId>, EngineError> {
+        if offset <= self.start_offset() {
+            return Ok(None);
+        }
+
+        let last = self.read(offset - 1, Isolation::Uncommitted, 1).await?;
+        let header = BatchHeader::parse(&last.bytes)?;
+        let end_offset = if header.next_offset() == offset.0 { offset } else { Offset(header.base_offset) };
+
+        let epoch = self.epoch_at(end_offset - 1).filter(|_| end_offset > self.start_offset());
+        Ok(epoch.map(|epoch| SnapshotId { end_offset, epoch }))
+    }
+}
+
+fn check_config(config: &LogConfig) -> Result<(), EngineError> {
+    // The open of an observer removes acknowledged records after a damaged batch.
+    if config.node_id.is_some() || config.static_voters.is_some() || config.role == Role::Observer {
+        let text = "`open_alone` takes no node id, static voters, or role of a quorum; use `LogConfig::for_own_records`";
+        return Err(EngineError::new(ErrorKind::Invalid, text));
+    }
+    Ok(config.check()?)
+}
+
+/// The check comes before the lock, so that the directory of a node does not even get a lock file.
+async fn create_dir(rt: &dyn Rt, path: &Path) -> Result<(), OpenError> {
+    let path = path.to_path_buf();
+    let created = on_lane(rt, Path::new("/"), move |disk| {
+        Box::pin(async move {
+            refuse_files_of_node(&*disk, &path).await?;
+            Ok(create_dir_all_durably(&*disk, &path).await?)
+        })
+    });
+    created.await?.unwrap_or(Err(OpenError::LaneGone))
+}
+
+async fn open_locked(dir: MetadataDir, config: LogConfig) -> Result<(MetadataLog, OpenReport), EngineError> {
+    let (path, options) = (dir.path().to_path_buf(), config.clone());
+    let checked = on_lane(&**dir.rt(), dir.path(), move |disk| {
+        Box::pin(async move { refuse_quorum(&*disk, &path, &options).await })
+    });
+    checked.await?.unwrap_or(Err(OpenError::LaneGone))?;
+
+    let (log, report) = MetadataLog::open(dir, config).await?;
+    log.initialize_leader_epoch(Epoch(log.last_epoch().0.saturating_add(1))).await?;
+    log.shared().contents.change(|contents| contents.start_alone());
+    Ok((log, report))
+}
+
+/// Looks at the files again, because a format may have come before the lock. A copy of a log may have only its voters.
+async fn refuse_quorum(disk: &dyn Disk, dir: &Path, config: &LogConfig) -> Result<(), OpenError> {
+    refuse_files_of_node(disk, dir).await?;
+
+    if recorded_voters(disk, dir, config).await?.is_some() {
+        return Err(OpenError::NotAlone { path: dir.join(METADATA_PARTITION_DIR) });
+    }
+    Ok(())
+}
+
+async fn refuse_files_of_node(disk: &dyn Disk, dir: &Path) -> Result<(), OpenError> {
+    let vote = dir.join(METADATA_PARTITION_DIR).join(QUORUM_STATE);
+
+    for path in [dir.join(META_PROPERTIES), dir.join(BOOTSTRAP_CHECKPOINT), vote] {
+        if disk.stat(&path).await?.is_some() {
+            return Err(OpenError::NotAlone { path });
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,94 @@
+//! Power cuts. `open_alone` uses the real disk, so these tests run its two steps on a simulated one.
+
+use super::*;
+use crate::log::replay::Replayed;
+use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::{Arc, mpsc};
+
+const DIR: &str = "/program/log";
+
+/// What the program has been told, and what it has asked for.
+#[derive(Default)]
+struct Promises {
+    acknowledged_end: AtomicI64,
+    free_asked: AtomicI64,
+    free_done: AtomicI64,
+}
+
+async fn open(machine: &Machine) -> MetadataLog {
+    let (rt, path) = (machine.rt(), Path::new(DIR));
+    create_dir(&*rt, path).await.unwrap();
+
+    // Two appends fit into a segment.
+    let config = LogConfig { segment_bytes_max: 200, ..LogConfig::for_own_records() };
+    let dir = MetadataDir::with_rt(path, rt, machine.backend()).await.unwrap();
+    open_locked(dir, config).await.unwrap().0
+}
+
+/// The value of each record is its offset.
+async fn append(log: &MetadataLog) -> Offset {
+    let value = log.end_offset().0.to_be_bytes();
+    log.append_records(log.last_epoch(), [value]).unwrap().durable().await.unwrap().end()
+}
+
+async fn replayed(log: &MetadataLog) -> Vec<i64> {
+    let (mut replay, mut values) = (log.replay(Some(log.start_offset())), Vec::new());
+    while let Replayed::Batch(batch) = replay.next().await.unwrap() {
+        for record in batch.records().unwrap() {
+            values.push(i64::from_be_bytes(record.unwrap().payload().try_into().unwrap()));
+        }
+    }
+    values
+}
+
+async fn work(machine: &Machine, promises: &Promises) {
+    for keep in [2, 0] {
+        let log = open(machine).await;
+        for _ in 0..5 {
+            promises.acknowledged_end.store(append(&log).await.0, Ordering::SeqCst);
+        }
+
+        let offset = log.end_offset() - keep;
+        promises.free_asked.store(offset.0, Ordering::SeqCst);
+        assert_eq!(log.free_before(offset).await.unwrap(), offset);
+        promises.free_done.store(offset.0, Ordering::SeqCst);
+        log.close().await.unwrap();
+    }
+}
+
+#[test]
+fn a_power_cut_at_any_step_keeps_each_acknowledged_record_that_was_not_freed() {
+    let machine = Machine::with_disk(SimDisk::new(FileSystem::Weak, 1), Latency::None, 1);
+    let promises = Arc::new(Promises::default());
+
+    let (seen, (keep, crashes)) = (Arc::clone(&promises), mpsc::channel());
+    machine.disk().on_step(move |disk, step| {
+        let offsets = [&seen.acknowledged_end, &seen.free_asked, &seen.free_done];
+        let offsets = offsets.map(|offset| Offset(offset.load(Ordering::SeqCst)));
+        for seed in (0..4).filter(|_| step.changes()) {
+            keep.send((step.to_string(), disk.crash(seed), offsets)).unwrap();
+        }
+        None
+    });
+    machine.block_on(work(&machine, &promises));
+    machine.disk().clear_hook();
+
+    let mut count = 0;
+    for (step, disk, [acknowledged_end, free_asked, free_done]) in crashes.try_iter() {
+        let restarted = Machine::with_disk(disk, Latency::None, 1);
+        restarted.block_on(async {
+            let log = open(&restarted).await;
+            let (start, end) = (log.start_offset(), log.end_offset());
+            assert!((free_done..=free_asked).contains(&start), "before {step}: the log starts at {start}");
+            assert!(end >= acknowledged_end, "before {step}: the log ends at {end}");
+            assert_eq!(replayed(&log).await, Vec::from_iter(start.0..end.0), "before {step}");
+
+            // The program repeats its call, and continues.
+            assert_eq!(log.free_before(free_asked).await.unwrap(), free_asked, "before {step}");
+            assert_eq!(append(&log).await, end + 1, "before {step}");
+        });
+        count += 1;
+    }
+    assert!(count > 400, "{count} power cuts");
+}

@@ -1,0 +1,234 @@
+//! A log without a quorum, with the records of one program. `open_alone` always uses the real disk.
+
+use crate::support::{NO_OP, append_from_leader, chain, voters_batch};
+use kraftlog::bare_log::{AppendError, DeleteError, MetadataDir, MetadataLog, OpenError, Replayed, Role};
+use kraftlog::format::{FormatRequest, format_blocking};
+use kraftlog::io::BackendChoice;
+use kraftlog::io::rt::block_on;
+use kraftlog::{EngineError, Epoch, ErrorKind, LogConfig, Member, NodeConfig, NodeId, Offset, SnapshotId};
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+const PART: &str = "__cluster_metadata-0";
+
+fn try_open(dir: &Path) -> Result<MetadataLog, EngineError> {
+    Ok(block_on(MetadataLog::open_alone(dir, LogConfig::for_own_records()))?.0)
+}
+
+fn open_bare(dir: &Path, config: LogConfig) -> Result<MetadataLog, OpenError> {
+    let dir = MetadataDir::open_blocking(dir, BackendChoice::Auto).unwrap();
+    Ok(MetadataLog::open_blocking(dir, config)?.0)
+}
+
+fn append(log: &MetadataLog, records: &[&str]) {
+    log.append_records_and_wait(log.last_epoch(), records).unwrap();
+}
+
+fn replayed(log: &MetadataLog) -> Vec<String> {
+    let (mut replay, mut values) = (log.replay(Some(log.start_offset())), Vec::new());
+    while let Replayed::Batch(batch) = replay.next_blocking().unwrap() {
+        for record in batch.records().unwrap() {
+            values.push(String::from_utf8(record.unwrap().payload().to_vec()).unwrap());
+        }
+    }
+    values
+}
+
+/// All files of the directory and of its log, with their bytes.
+fn files(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    let entries = [dir, &dir.join(PART)].map(fs::read_dir).into_iter().flatten().flatten();
+    let paths = entries.map(|entry| entry.unwrap().path());
+    paths.map(|path| (path.clone(), fs::read(path).unwrap_or_default())).collect()
+}
+
+#[track_caller]
+fn assert_refused(dir: &Path, sign: &str) {
+    let before = files(dir);
+
+    let error = try_open(dir).unwrap_err();
+    let is_named =
+        matches!(error.downcast_ref(), Some(OpenError::NotAlone { path, .. }) if path.ends_with(sign));
+    assert!(is_named, "{error}");
+    assert_eq!(error.kind(), ErrorKind::Refused);
+    assert!(files(dir) == before, "{sign}");
+}
+
+/// The second start was refused with "epoch 1 is not above 1", and a replay showed no record.
+#[test]
+fn each_start_replays_all_durable_records_and_can_append() {
+    let folder = tempfile::tempdir().unwrap();
+    let dir = folder.path().join("not/yet/there");
+
+    let mut expected = Vec::new();
+    for records in [&["a", "b"][..], &[], &["c"], &[]] {
+        let log = try_open(&dir).unwrap();
+        assert_eq!(replayed(&log), expected);
+
+        for record in records {
+            append(&log, &[record]);
+            expected.push(*record);
+            assert_eq!(replayed(&log), expected);
+        }
+    }
+}
+
+/// With segments of 1 GiB, the removal freed nothing.
+#[test]
+fn freeing_removes_files() {
+    let folder = tempfile::tempdir().unwrap();
+    let first_segment = folder.path().join(PART).join("00000000000000000000.log");
+
+    // The same records as in the example.
+    let log = try_open(folder.path()).unwrap();
+    for _ in 0..10 {
+        append(&log, &[&"x".repeat(1 << 20)]);
+    }
+    assert!(first_segment.exists());
+
+    assert_eq!(block_on(log.free_before(log.end_offset())).unwrap(), Offset(10));
+    assert!(!first_segment.exists());
+}
+
+#[test]
+fn freeing_takes_any_offset_and_keeps_each_record_from_it_on() {
+    let folder = tempfile::tempdir().unwrap();
+    let log = try_open(folder.path()).unwrap();
+    append(&log, &["0", "1"]);
+    append(&log, &["2", "3", "4"]);
+    drop(log);
+    let log = try_open(folder.path()).unwrap();
+    append(&log, &["5", "6"]);
+
+    for (offset, start) in [(i64::MIN, 0), (0, 0), (1, 0), (4, 2), (4, 2), (1, 2), (6, 5), (i64::MAX, 7)] {
+        assert_eq!(block_on(log.free_before(Offset(offset))).unwrap(), Offset(start), "{offset}");
+        assert_eq!(replayed(&log), Vec::from_iter((start..7).map(|value| value.to_string())));
+    }
+    assert_eq!(log.snapshots().len(), 1);
+}
+
+#[test]
+fn calls_that_free_at_the_same_time_all_succeed() {
+    let folder = tempfile::tempdir().unwrap();
+    let log = try_open(folder.path()).unwrap();
+    (0..12).for_each(|_| append(&log, &["x"]));
+
+    let calls = (1..=10).map(|offset| log.free_before(Offset(offset)));
+    for freed in block_on(futures_util::future::join_all(calls)) {
+        freed.unwrap();
+    }
+    assert_eq!(log.start_offset(), Offset(10));
+}
+
+#[test]
+fn the_retention_removes_no_record() {
+    let folder = tempfile::tempdir().unwrap();
+    let config = LogConfig::for_own_records();
+    assert_eq!((config.retention_bytes, config.retention_ms), (None, None));
+
+    let log = try_open(folder.path()).unwrap();
+    for record in ["a", "b"] {
+        append(&log, &[record]);
+        let id = SnapshotId { end_offset: log.end_offset(), epoch: log.last_epoch() };
+        log.create_snapshot_blocking(id).unwrap().freeze_blocking().unwrap();
+    }
+    assert_eq!(log.clean_blocking().unwrap(), Offset::ZERO);
+}
+
+#[test]
+fn the_directory_of_a_member_is_refused_and_stays_as_it_is() {
+    let folder = tempfile::tempdir().unwrap();
+    let dir = folder.path();
+    let config = NodeConfig::builder(NodeId(1), dir).voter(NodeId(1), "localhost", 9093).build().unwrap();
+    format_blocking(&FormatRequest::new(config.clone(), "Jk01gj4RQRegVl2GLqYuTg")).unwrap();
+    assert_refused(dir, "meta.properties");
+
+    block_on(async {
+        let member = Member::start(config).await.unwrap();
+        member.lead_alone().await.unwrap().activate().await.unwrap();
+        member.close().await.unwrap();
+    });
+    assert_refused(dir, "meta.properties");
+
+    fs::remove_file(dir.join("meta.properties")).unwrap();
+    if dir.join("bootstrap.checkpoint").exists() {
+        assert_refused(dir, "bootstrap.checkpoint");
+        fs::remove_file(dir.join("bootstrap.checkpoint")).unwrap();
+    }
+    assert_refused(dir, "quorum-state");
+}
+
+#[test]
+fn a_copy_of_a_log_with_voters_is_refused() {
+    let folder = tempfile::tempdir().unwrap();
+    let log = open_bare(folder.path(), LogConfig::default()).unwrap();
+    block_on(append_from_leader(&log, 1, voters_batch(0, 1, 7)));
+    log.close_blocking().unwrap();
+
+    let _ = fs::remove_file(folder.path().join(PART).join("quorum-state"));
+    assert_refused(folder.path(), PART);
+}
+
+#[test]
+fn the_options_of_a_quorum_are_refused_before_the_directory_is_created() {
+    let folder = tempfile::tempdir().unwrap();
+    let changes: [fn(&mut LogConfig); 3] = [
+        |config| config.node_id = Some(NodeId(1)),
+        |config| config.static_voters = Some(Default::default()),
+        |config| config.role = Role::Observer,
+    ];
+
+    for change in changes {
+        let mut config = LogConfig::for_own_records();
+        change(&mut config);
+        let error = block_on(MetadataLog::open_alone(&folder.path().join("log"), config)).unwrap_err();
+        assert_eq!(error.kind(), ErrorKind::Invalid, "{error}");
+    }
+    assert!(files(folder.path()).is_empty());
+}
+
+#[test]
+fn no_other_log_gets_an_empty_snapshot() {
+    let folder = tempfile::tempdir().unwrap();
+    let log = open_bare(folder.path(), LogConfig::default()).unwrap();
+    log.initialize_leader_epoch_blocking(Epoch(1)).unwrap();
+    let end = log.update_high_watermark(log.append_records_and_wait(Epoch(1), [NO_OP]).unwrap().end());
+
+    let error = block_on(log.free_before(end)).unwrap_err();
+    assert!(matches!(error.downcast_ref(), Some(DeleteError::NotAlone)), "{error}");
+    assert_eq!(log.latest_snapshot(), None);
+
+    // As the message advises.
+    let id = SnapshotId { end_offset: end, epoch: Epoch(1) };
+    let mut writer = log.create_snapshot_blocking(id).unwrap();
+    writer.append_blocking(&[NO_OP]).unwrap();
+    writer.freeze_blocking().unwrap();
+    assert_eq!(log.delete_before_blocking(id).unwrap(), end);
+}
+
+/// The advice was to set `check_records` to false, which it already was.
+#[test]
+fn an_empty_record_needs_a_byte() {
+    let folder = tempfile::tempdir().unwrap();
+    let log = try_open(folder.path()).unwrap();
+
+    let error = log.append_records(log.last_epoch(), ["a", ""]).unwrap_err();
+    assert!(matches!(error, AppendError::BadRecord { index: 1, .. }), "{error}");
+    let text = chain(&error);
+    assert!(text.contains("at least one byte") && !text.contains("check_records"), "{text}");
+
+    append(&log, &["a", "\0"]);
+}
+
+/// The only advice was a newer build.
+#[test]
+fn own_records_that_look_like_a_newer_kafka_need_their_options() {
+    let folder = tempfile::tempdir().unwrap();
+    let log = try_open(folder.path()).unwrap();
+    append(&log, &["\x01\x63\x00"]);
+    log.close_blocking().unwrap();
+
+    let error = open_bare(folder.path(), LogConfig::default()).unwrap_err();
+    assert!(error.to_string().contains("`LogConfig::for_own_records`"), "{error}");
+    assert_eq!(open_bare(folder.path(), LogConfig::for_own_records()).unwrap().end_offset(), Offset(1));
+}
