@@ -182,7 +182,7 @@ impl Teller<'_> {
             {
                 let is_other_frame = matches!(&error, StateError::Replay { source, .. } if source.conflict == Conflict::BadRecord(DecodeError::BadFrameVersion));
                 let advice = if is_other_frame {
-                    "the history ends there, and later changes are missing; a newer Kafka may have written this record, and `kraftlog verify` says more"
+                    "the history ends there, and later changes are missing; a newer Kafka or another program may have written this record, and `kraftlog verify` says more"
                 } else {
                     "the history ends there, and later changes are missing; use the log of another node, or a backup"
                 };

@@ -51,6 +51,7 @@ mod older_log;
 mod one_verdict;
 mod open_after_loss;
 mod other_nodes;
+mod other_records;
 mod partitions_of_kafka;
 #[cfg(all(feature = "backup", target_os = "linux"))]
 mod released_output;

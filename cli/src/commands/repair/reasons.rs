@@ -5,6 +5,10 @@ use kraftlog_tools::verify::{Finding, Kind, NodeReport, Remedy, Verdict};
 
 /// `node` has the findings that would remain.
 pub(super) fn refusal_reasons(node: &NodeReport) -> Vec<&'static str> {
+    if node.has_other_records {
+        return vec!["the records are not Kafka's, and only their program knows which of them it needs"];
+    }
+
     let mut reasons = Vec::new();
     let is_of_another = is_of_another(node);
     let findings = node.findings.iter().filter(|one| !is_of_another || one.remedy != Remedy::Identity);

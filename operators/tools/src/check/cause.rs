@@ -1,6 +1,7 @@
 //! Everything that a check can find, with its message.
 
 use crate::offline::content::RecordFault;
+use crate::offline::judge::other_records::OTHER_RECORDS;
 use kraftlog_codecs::epochs::EpochsError;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::bootstrap::{BootstrapError, KafkaLimit};
@@ -169,8 +170,10 @@ pub enum Cause {
 }
 
 fn way_out_of(fault: &RecordFault, is_redundant: bool) -> &'static str {
-    if fault.is_not_understood() {
-        "the bytes are intact, and a newer Kafka or another distribution wrote them; keep the files, and start only that release"
+    if *fault == RecordFault::OtherRecords {
+        OTHER_RECORDS
+    } else if fault.is_not_understood() {
+        "the bytes are intact, and a newer Kafka, another distribution, or a program of your own wrote them; keep the files, and start only what wrote them"
     } else {
         way_out(is_redundant)
     }

@@ -71,6 +71,7 @@ impl Judged<'_> {
             _ => Effect::Unsafe,
         };
         let kraftlog = if fault == RecordFault::BeforeTransaction { Effect::None } else { Effect::Unsafe };
+        let fault = if self.directory.report.has_other_records { RecordFault::OtherRecords } else { fault };
         let cause = match snapshot.filter(|_| offset.is_none()) {
             Some(id) => {
                 Cause::SnapshotContent { path, fault, is_redundant: self.open.can_start_without(id, None) }

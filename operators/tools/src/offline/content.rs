@@ -39,6 +39,9 @@ pub enum RecordFault {
         /// What does not fit after that record. It may also be damage.
         conflict: Option<String>,
     },
+    /// The log belongs to another program than Kafka.
+    #[error("it has no metadata records")]
+    OtherRecords,
 }
 
 impl RecordFault {

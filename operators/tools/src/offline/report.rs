@@ -78,6 +78,8 @@ pub struct NodeReport {
     /// For a stopped only voter with its configuration: another node whose sound log ends with the same record. If that node was following
     /// this one until it stopped, this log is no older copy.
     pub confirmed_by: Option<NodeId>,
+    /// The checksums are right, but the records are those of another program than Kafka. No repair changes such a log.
+    pub has_other_records: bool,
     pub(crate) map: LogMap,
     pub(crate) part_dir: PathBuf,
     /// The snapshot from which a node starts replaces the log.

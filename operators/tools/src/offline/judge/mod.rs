@@ -21,6 +21,7 @@ mod listing;
 mod log_end;
 pub(crate) mod no_log;
 pub(crate) mod node;
+pub(crate) mod other_records;
 pub(crate) mod partitions;
 mod records;
 mod refusal;

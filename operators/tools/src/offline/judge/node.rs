@@ -4,7 +4,9 @@ use super::partitions::{check_partitions, compared_dirs};
 use super::records::Records;
 use super::segments::Log;
 use super::snapshots::Snapshots;
-use super::{epochs, identity, listing, log_end, no_log, refusal, segments, snapshots, voters};
+use super::{
+    epochs, identity, listing, log_end, no_log, other_records, refusal, segments, snapshots, voters,
+};
 use crate::offline::finding::Finding;
 use crate::offline::history::History;
 use crate::offline::kind::{Kind, Remedy};
@@ -34,7 +36,7 @@ pub(crate) struct Details {
     pub(crate) cannot_continue: Option<OpenError>,
     /// Why recovery refuses the first damage in the log, or a snapshot that it needs.
     pub(crate) damage: Option<OpenError>,
-    /// File, position, and cause of the first record in the log that cannot be decoded.
+    /// File, position, and cause of the first record in the log that cannot be decoded, if that is damage.
     pub(crate) undecodable: Option<(PathBuf, u64, DecodeError)>,
     pub(crate) vote: Option<QuorumState>,
     /// The newest voter set in the log or a snapshot.
@@ -93,6 +95,9 @@ pub(crate) fn read(job: Job<'_>) -> BoxFuture<'_, Result<(NodeReport, Details), 
         if has_log {
             limit_promises(&disk.list(&place.part_dir).await?, &mut report);
         }
+        if report.has_other_records {
+            other_records::advise(&mut report);
+        }
         Ok((report, details))
     })
 }
@@ -149,6 +154,8 @@ async fn check_log(
     let newer_quorum = log.records.newer_quorum().or(read.records.newer_quorum());
     let snapshots = read.inspected;
     log.records.add_snapshots(read.records);
+    let is_of_node = report.cluster_id.is_some() || found.vote().is_some();
+    report.has_other_records = log.records.are_of_other_program(is_of_node);
     let cannot_continue = newer_quorum.or(log.records.migration_refusal());
     report.map.snapshots = read.sound;
     report.add_all(read.findings);
@@ -184,11 +191,13 @@ async fn check_log(
     }
     // Only now is it known which damage can hide records.
     check_partitions(job.disk, report).await?;
+
+    let undecodable = log.records.undecodable.filter(|_| !report.has_other_records);
     Ok(Details {
         unusable: None,
         cannot_continue,
         damage: log.refusal,
-        undecodable: log.records.undecodable.map(|bad| (bad.path, bad.position, bad.value)),
+        undecodable: undecodable.map(|bad| (bad.path, bad.position, bad.value)),
         vote: found.vote().cloned(),
         voters: voter_set.map(|set| set.value),
         kraft_version: log.records.kraft_version,

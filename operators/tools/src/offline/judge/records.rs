@@ -1,6 +1,7 @@
 //! Decodes every record of the log and of the snapshots, and notes what the other checks need.
 
 use super::identity::other_cluster;
+use super::other_records::{RECORDS_OF_KRAFT, Tally};
 use crate::offline::finding::Finding;
 use crate::offline::kind::Kind;
 use crate::offline::report::NodeReport;
@@ -60,6 +61,7 @@ pub(super) struct Records {
     pub(super) undecodable: Option<Located<DecodeError>>,
     /// Why recovery refuses the first control record of a newer release.
     newer_quorum: Option<OpenError>,
+    tally: Tally,
 }
 
 impl Records {
@@ -77,12 +79,13 @@ impl Records {
             }
         });
         checked.unwrap_or_else(|cause| {
+            self.tally.bad_batches += 1;
             self.undecodable.get_or_insert_with(|| source.locate(batch.header().base_offset, cause));
             let kind = if source.snapshot.is_some() { Kind::SnapshotInvalid } else { Kind::BadRecord };
             self.add(
                 source,
                 batch.header().base_offset,
-                Finding::new(kind, source.path, "records of KRaft", cause),
+                Finding::new(kind, source.path, RECORDS_OF_KRAFT, cause),
             );
             false
         })
@@ -91,6 +94,7 @@ impl Records {
     /// Adds what the snapshots have shown to what the log has.
     pub(super) fn add_snapshots(&mut self, other: Records) {
         self.kraft_version = self.kraft_version.max(other.kraft_version);
+        self.tally.add(other.tally);
         self.is_bootstrapped |= other.is_bootstrapped;
         self.has_metadata_version |= other.has_metadata_version;
         self.old_registration = self.old_registration.take().or(other.old_registration);
@@ -106,6 +110,12 @@ impl Records {
     /// Why this build cannot continue the quorum of these records.
     pub(super) fn newer_quorum(&self) -> Option<OpenError> {
         self.newer_quorum.clone()
+    }
+
+    /// True if they are those of another program than Kafka. `is_of_node` says that the directory has an identity or a vote.
+    pub(super) fn are_of_other_program(&self, is_of_node: bool) -> bool {
+        let is_of_cluster = self.has_metadata_version || self.old_registration.is_some();
+        !is_of_cluster && self.tally.shows_other_records(is_of_node)
     }
 
     /// Why a restore refuses these records.
@@ -179,16 +189,29 @@ impl Records {
 
     fn check_data(&mut self, source: Source<'_>, batch: &Batch<'_>) -> Result<(), DecodeError> {
         self.has_data |= source.snapshot.is_none();
+        let count = u64::from(source.snapshot != Some(Offset::ZERO));
+
         for record in batch.records()? {
             let record = record?;
             // Most records are such partitions, and no check needs their fields.
             if PartitionRecord::decode_in_sync(record.payload()).is_some() {
+                self.tally.known += count;
                 continue;
             }
             match &MetadataRecord::decode(record.payload()) {
-                Ok(framed) => self.check_record(source, record.offset, framed),
+                Ok(framed) => {
+                    match framed.record {
+                        MetadataRecord::Unknown(_) => self.tally.unknown += count,
+                        _ => self.tally.known += count,
+                    }
+                    self.check_record(source, record.offset, framed);
+                }
                 Err(cause) => {
-                    let unknown = Unknown::of_value(record.payload()).ok_or(*cause)?;
+                    let Some(unknown) = Unknown::of_value(record.payload()) else {
+                        self.tally.undecodable += count;
+                        return Err(*cause);
+                    };
+                    self.tally.unknown += count;
                     self.add_unknown(source, record.offset, &unknown);
                 }
             }
