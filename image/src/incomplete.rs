@@ -19,15 +19,23 @@ pub struct Incomplete {
 #[non_exhaustive]
 pub enum Missing {
     /// The type or its version is not known. The record was left out.
-    #[error("has type {api_key} version {version}, which is not known; use a newer build")]
+    #[error(
+        "has type {api_key} version {version}, which is not known; if Kafka wrote it, use a newer build; \
+         if a program of your own did, read it with that program"
+    )]
     Record {
         /// Kafka's number for the type.
         api_key: i16,
         /// The version.
         version: i16,
     },
-    /// A tagged field is not known. The other fields were applied.
-    #[error("has type {api_key} with tagged field {tag}, which is not known; use a newer build")]
+    /// A tagged field is not known. The other fields were applied. Any program can append such a field, so there may be no
+    /// build that knows it.
+    #[error(
+        "has type {api_key} with tagged field {tag}, which is not known; if a newer Kafka wrote it, use a newer build; \
+         if a program of your own did, stop appending the field; `kraftlog restore --at` with an earlier offset gives a log \
+         without it, but also without all later changes"
+    )]
     Tag {
         /// Kafka's number for the type.
         api_key: i16,

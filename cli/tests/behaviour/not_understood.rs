@@ -156,6 +156,22 @@ fn a_record_in_the_log_is_named_backed_up_and_restored() {
     }
 }
 
+/// The only advice was a newer build, which does not exist for a field of the operator's own program.
+#[test]
+fn a_restore_before_an_unknown_field_gives_a_log_without_it() {
+    let place = node(apache(), &[], &[Data(NO_OP.into()), Data(TAG_100.into())]);
+    calm(&place, "verify d").expect(0, "If a program of your own did, stop appending it");
+    calm(&place, "shell d ls")
+        .expect(0, "offset 4 has type 20 with tagged field 100")
+        .expect(0, "`kraftlog restore --at` with an earlier offset");
+
+    run(&place, "restore -c F --from d --at 3 --yes").expect(0, "");
+    for line in ["verify n --deep", "shell n ls"] {
+        let ran = run(&place, line);
+        assert!(ran.code == 0 && !(ran.out + &ran.err).contains("tagged field"), "{line}");
+    }
+}
+
 #[test]
 fn a_later_backup_begins_at_the_snapshot_of_kafka() {
     let unknown = Data(TYPE_516.into());
@@ -241,6 +257,12 @@ fn damage_after_such_a_record_is_found_and_repaired() {
         run(&place, "repair d --from copy --yes").expect(code, "Repaired");
         assert!(place.read(&format!("d/{LOG}")) == good, "{words}");
     }
+}
+
+#[test]
+fn bad_records_are_damage_in_the_log_of_a_cluster_also_if_they_are_the_majority() {
+    let place = node(apache(), &[], &vec![Data(b"hello".into()); 9]);
+    run(&place, "verify d").expect(1, "BadRecord (corrupt)").expect(1, "replace the directory of this node");
 }
 
 /// `check-start` named only the record, and advised another release for a log with a gap.

@@ -284,7 +284,9 @@ kinds! {
     );
     /// A record has an unknown tagged field.
     UnknownField: Sound, Advice(
-        "the bytes are intact, and a newer Kafka or another distribution wrote them. Backups and a restore without surveys keep the field.\n\
+        "the bytes are intact. If a newer Kafka or another distribution wrote the field, use a newer kraftlog if one knows it.\n\
+         If a program of your own did, stop appending it: no kraftlog node leads or writes a snapshot after this record.\n\
+         Backups and a restore without surveys keep the field.\n\
          A restore with surveys or --at needs a point before this record, and shell, diff, history, and revert ignore the field"
     );
     /// A control record has an unknown type or tagged field.

@@ -26,7 +26,8 @@ use std::num::NonZeroUsize;
 use std::path::Path;
 
 const MAY_BE_EXPLAINED: Remedy = Remedy::Advice(
-    "a field or a feature that this build does not understand may explain this; keep the files, and check with a newer kraftlog",
+    "a field or a feature that this build does not understand may explain this; keep the files, and check with a newer kraftlog if one knows it. \
+     If a program of your own wrote it, only that program can tell",
 );
 
 pub(super) async fn check(job: Job<'_>, log: &Log, report: &mut NodeReport) -> Result<(), IoError> {
