@@ -1,10 +1,11 @@
-//! Power cuts. `open_alone` uses the real disk, so these tests run its two steps on a simulated one.
+//! Power cuts and races. `open_alone` uses the real disk, so these tests run its two steps on a simulated one.
 
 use super::*;
 use crate::log::replay::Replayed;
 use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, mpsc};
+use std::time::Duration;
 
 const DIR: &str = "/program/log";
 
@@ -91,4 +92,27 @@ fn a_power_cut_at_any_step_keeps_each_acknowledged_record_that_was_not_freed() {
         count += 1;
     }
     assert!(count > 400, "{count} power cuts");
+}
+
+#[test]
+fn calls_that_free_at_the_same_time_all_succeed() {
+    for seed in 0..20 {
+        let disk = SimDisk::new(FileSystem::Weak, seed);
+        let machine = Machine::with_disk(disk, Latency::Between(10, 100), seed);
+
+        machine.block_on(async {
+            let log = open(&machine).await;
+            for _ in 0..12 {
+                append(&log).await;
+            }
+
+            // The calls begin at random times, so each step of one meets each step of another.
+            let free = async |offset| {
+                log.rt().sleep(Duration::from_micros(log.rt().random() % 5000)).await;
+                log.free_before(Offset(offset)).await.unwrap_or_else(|error| panic!("seed {seed}: {error}"))
+            };
+            futures_util::future::join_all((1..=10).map(free)).await;
+            assert_eq!(log.start_offset(), Offset(10), "seed {seed}");
+        });
+    }
 }

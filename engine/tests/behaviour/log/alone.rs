@@ -103,21 +103,10 @@ fn freeing_takes_any_offset_and_keeps_each_record_from_it_on() {
     for (offset, start) in [(i64::MIN, 0), (0, 0), (1, 0), (4, 2), (4, 2), (1, 2), (6, 5), (i64::MAX, 7)] {
         assert_eq!(block_on(log.free_before(Offset(offset))).unwrap(), Offset(start), "{offset}");
         assert_eq!(replayed(&log), Vec::from_iter((start..7).map(|value| value.to_string())));
+        // A replay without an offset begins after the newest snapshot.
+        assert_eq!(log.latest_snapshot().map_or(0, |id| id.end_offset.0), start);
     }
     assert_eq!(log.snapshots().len(), 1);
-}
-
-#[test]
-fn calls_that_free_at_the_same_time_all_succeed() {
-    let folder = tempfile::tempdir().unwrap();
-    let log = try_open(folder.path()).unwrap();
-    (0..12).for_each(|_| append(&log, &["x"]));
-
-    let calls = (1..=10).map(|offset| log.free_before(Offset(offset)));
-    for freed in block_on(futures_util::future::join_all(calls)) {
-        freed.unwrap();
-    }
-    assert_eq!(log.start_offset(), Offset(10));
 }
 
 #[test]
