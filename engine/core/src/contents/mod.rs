@@ -17,6 +17,7 @@ pub(crate) mod observed;
 pub(crate) mod recent;
 pub(crate) mod removal;
 pub(crate) mod replicas;
+pub(crate) mod reported;
 pub(crate) mod role;
 pub(crate) mod segment;
 pub(crate) mod state;

@@ -1,6 +1,6 @@
 //! What a `Member` tells its log for the events of its role; `lane/shared/quorum_events.rs` emits them.
 
-use crate::lane::shared::quorum_events::Reported;
+use crate::contents::reported::Reported;
 use crate::log::handle::MetadataLog;
 use crate::values::election::{Election, ReplicaKey};
 use crate::values::ids::Epoch;

@@ -1,9 +1,9 @@
 //! The log as it will be after all that is queued: next offset, epoch, and leadership. The lock of the queue guards it.
 
 use crate::contents::log::Contents;
+use crate::contents::reported::Reported;
 use crate::contents::vote::Forgotten;
 use crate::lane::shared::failure::{Failure, KnownFailures};
-use crate::lane::shared::quorum_events::Reported;
 use crate::lane::shared::small_batches::SmallBatches;
 use crate::values::election::Election;
 use crate::values::ids::{Epoch, NodeId, Offset};

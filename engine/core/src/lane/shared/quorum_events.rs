@@ -7,36 +7,14 @@
 //! The events follow after the locks are released. So two threads that report at the same moment can
 //! emit their events in the wrong order.
 
-use crate::contents::log::Contents;
+use crate::contents::reported::VoterState;
 use crate::contents::role::{QuorumRole, RoleFacts, RoleState};
 use crate::lane::shared::order::Order;
 use crate::lane::shared::state::Shared;
 use crate::values::config::Role;
-use crate::values::election::{Election, ReplicaKey, distinct_voters};
 use crate::values::error::with_causes;
-use crate::values::ids::{Endpoint, Epoch, Voter};
+use crate::values::ids::{Endpoint, Epoch};
 use crate::values::target::target;
-
-/// What the events have said so far, and what only the member knows. The lock of the queue guards it.
-#[derive(Debug)]
-pub(crate) struct Reported {
-    key: ReplicaKey,
-    /// `None` before the first event.
-    state: Option<RoleState>,
-    voters: VoterState,
-    /// The election in which the node has waited for a leader in vain.
-    pub(crate) misses_leader_in: Option<Election>,
-    /// Why the member ends the leadership that was reported last.
-    end_cause: Option<String>,
-}
-
-/// Also if it is not committed.
-#[derive(Debug, Clone)]
-struct VoterState {
-    kraft_version: i16,
-    /// Sorted by id.
-    entries: Vec<Voter>,
-}
 
 /// What may have changed the voters.
 #[derive(Debug, Clone, Copy)]
@@ -44,21 +22,6 @@ pub(crate) enum VoterSource {
     Record,
     Truncation,
     Snapshot,
-}
-
-#[cfg(feature = "loader")]
-impl Reported {
-    pub(crate) fn new(key: ReplicaKey, contents: &Contents) -> Reported {
-        let voters = VoterState::of(contents);
-        Reported { key, state: None, voters, misses_leader_in: None, end_cause: None }
-    }
-
-    /// The first cause counts.
-    pub(crate) fn explain_end(&mut self, epoch: Epoch, cause: String) {
-        if self.state.is_some_and(|state| state.role == QuorumRole::Leader && state.epoch == epoch) {
-            self.end_cause.get_or_insert(cause);
-        }
-    }
 }
 
 impl Shared {
@@ -145,37 +108,6 @@ impl Shared {
         } else {
             self.check_open().err().map(|_| "the log is closed".to_owned())
         }
-    }
-}
-
-impl VoterState {
-    fn of(contents: &Contents) -> VoterState {
-        let control = contents.control();
-        let set = control.last_voters().map(|(_, set)| set);
-
-        let mut entries = Vec::from_iter(set.into_iter().flat_map(distinct_voters).cloned());
-        entries.sort_by_key(|voter| voter.id);
-        VoterState { kraft_version: control.last_kraft_version(), entries }
-    }
-
-    fn ids(&self) -> Vec<i32> {
-        self.entries.iter().map(|voter| voter.id).collect()
-    }
-
-    fn find(&self, id: i32) -> Option<&Voter> {
-        self.entries.iter().find(|voter| voter.id == id)
-    }
-
-    fn changes_since<'a>(
-        &'a self,
-        before: &'a VoterState,
-    ) -> impl Iterator<Item = (&'a Voter, &'static str)> {
-        let removed = before.entries.iter().filter(|old| self.find(old.id).is_none());
-        let others = self.entries.iter().filter_map(|new| match before.find(new.id) {
-            None => Some((new, "added")),
-            Some(old) => (old != new).then_some((new, "updated")),
-        });
-        removed.map(|old| (old, "removed")).chain(others)
     }
 }
 
