@@ -50,7 +50,7 @@ fn the_plain_commands_find_the_engine() {
     assert_eq!(Plan::of("doc").roots().next().unwrap()["target"]["name"], "kraftlog");
 
     assert!(Plan::of("test").targets().is_superset(&["behaviour", "crash"].into()));
-    assert_eq!(Plan::of("build --example quorum").targets(), ["quorum"].into());
+    assert_eq!(Plan::of("build --example cluster").targets(), ["cluster"].into());
 }
 
 #[test]
