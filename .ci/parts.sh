@@ -56,6 +56,9 @@ engine_parts() {
     part careless-neighbour evening,more 1 "300 times, another program removes, replaces, moves, or truncates a file of an open log" \
         engine_test 300 careless_neighbour::
     part kills evening,more 9 "1,000 kills in each way to append" with KRAFTLOG_KILLS=1000 test_crate kraftlog-tests --test process_death
+    part cluster-faults evening,more 5 "porcupine finds the example cluster linearizable under faults, and finds a planted stale read" \
+        with_seeds 0.. tests/cluster/run faults
+    part cluster-ports evening 5 "With 1,000 local ports, the example cluster makes 20,000 commits without an election" tests/cluster/run ports
     part slow-disk rare 2 "A timer ticks beside a log whose disk takes 200 ms for each call" tests/slow-disk
     part without-uring evening 20 "The tests of the engine and the tools with each kind of obstacle to io_uring" \
         with_seeds 0.. tests/without-uring eperm kill silent memlock
