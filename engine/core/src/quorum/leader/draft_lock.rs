@@ -2,7 +2,7 @@
 //!
 //! An append holds the draft while it checks its records, which takes seconds for millions of them. So only the
 //! calls that are not async block their thread for it. An async call waits as a task, and never holds the draft
-//! across an await. The phase has a lock of its own, which nobody holds for long.
+//! across an await. The phase can be read without a lock.
 //!
 //! Whoever comes first after a release gets the draft. With a queue, a thread could block behind a task that only
 //! this thread can run.
@@ -12,19 +12,14 @@ use super::term::Term;
 use crate::contents::observed::{Observed, View};
 use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
-use crate::sync::{ReentrantMutex, ReentrantMutexGuard};
+use crate::sync::{AtomicBool, Ordering, ReentrantMutex, ReentrantMutexGuard};
 use std::cell::RefCell;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Phase {
-    Elected,
-    Active,
-    HandingOver,
-}
-
 pub(super) struct DraftLock {
-    /// The tasks that wait for the draft are also woken through this.
-    phase: Observed<Phase>,
+    has_activated: AtomicBool,
+    is_handing_over: AtomicBool,
+    /// The tasks that wait for the draft.
+    waiters: Observed<()>,
     /// It exists from the activation on. With a plain mutex, a closure of `write` that calls its leadership would hang.
     draft: ReentrantMutex<RefCell<Option<Draft>>>,
 }
@@ -33,33 +28,38 @@ pub(super) struct DraftLock {
 struct Held<'a> {
     // Fields are dropped in this order.
     draft: ReentrantMutexGuard<'a, RefCell<Option<Draft>>>,
-    waiters: WakeOnDrop<'a>,
+    _waiters: WakeOnDrop<'a>,
 }
 
-struct WakeOnDrop<'a>(&'a Observed<Phase>);
+struct WakeOnDrop<'a>(&'a Observed<()>);
 
 impl DraftLock {
     pub(super) fn new() -> DraftLock {
-        DraftLock { phase: Observed::new(Phase::Elected), draft: ReentrantMutex::default() }
+        DraftLock {
+            has_activated: AtomicBool::new(false),
+            is_handing_over: AtomicBool::new(false),
+            waiters: Observed::new(()),
+            draft: ReentrantMutex::default(),
+        }
     }
 
-    pub(super) fn phase(&self) -> Phase {
-        self.phase.view()
+    /// True if [`activate`](DraftLock::activate) can still change something.
+    pub(super) fn awaits_activation(&self) -> bool {
+        !self.has_activated.load(Ordering::Acquire) && !self.is_handing_over()
     }
 
-    /// Changes nothing if a hand-over has begun meanwhile.
     pub(super) async fn activate(&self, first: Draft) {
         self.when_free(|held| held.draft.replace(Some(first))).await;
-        self.phase.change(|phase| {
-            if *phase == Phase::Elected {
-                *phase = Phase::Active;
-            }
-        });
+        self.has_activated.store(true, Ordering::Release);
+    }
+
+    pub(super) fn is_handing_over(&self) -> bool {
+        self.is_handing_over.load(Ordering::Acquire)
     }
 
     /// Refuses each later step. One may still be running.
     pub(super) fn begin_hand_over(&self) {
-        self.phase.change(|phase| *phase = Phase::HandingOver);
+        self.is_handing_over.store(true, Ordering::Release);
     }
 
     /// Waits for the end of the step that is running.
@@ -68,7 +68,14 @@ impl DraftLock {
     }
 
     pub(super) fn check_active(&self, term: &Term) -> Result<(), EngineError> {
-        check_active(term, self.phase())
+        term.check()?;
+        if self.is_handing_over() {
+            return Err(QuorumError::HandingOver { epoch: term.epoch }.into());
+        }
+        if !self.has_activated.load(Ordering::Acquire) {
+            return Err(QuorumError::NotActive { epoch: term.epoch }.into());
+        }
+        Ok(())
     }
 
     /// Blocks this thread while another one has the draft.
@@ -77,7 +84,7 @@ impl DraftLock {
         term: &Term,
         step: impl FnOnce(&mut Draft) -> Result<T, EngineError>,
     ) -> Result<T, EngineError> {
-        Held { draft: self.draft.lock(), waiters: WakeOnDrop(&self.phase) }.run(term, step)
+        self.run_held(Held { draft: self.draft.lock(), _waiters: WakeOnDrop(&self.waiters) }, term, step)
     }
 
     /// The future ends in the poll that runs `step`.
@@ -86,28 +93,28 @@ impl DraftLock {
         term: &Term,
         step: impl FnOnce(&mut Draft) -> Result<T, EngineError>,
     ) -> Result<T, EngineError> {
-        self.when_free(|held| held.run(term, step)).await
+        self.when_free(|held| self.run_held(held, term, step)).await
     }
 
     async fn when_free<T>(&self, step: impl FnOnce(Held<'_>) -> T) -> T {
         let mut step = Some(step);
-        let attempt = |_| {
-            let held = Held { draft: self.draft.try_lock()?, waiters: WakeOnDrop(&self.phase) };
+        let attempt = |()| {
+            let held = Held { draft: self.draft.try_lock()?, _waiters: WakeOnDrop(&self.waiters) };
             step.take().map(|step| step(held))
         };
-        self.phase.wait(attempt).await.expect("the phase is never closed")
-    }
-}
 
-impl Held<'_> {
-    fn run<T>(
-        self,
+        self.waiters.wait(attempt).await.expect("the waiters are never closed")
+    }
+
+    fn run_held<T>(
+        &self,
+        held: Held<'_>,
         term: &Term,
         step: impl FnOnce(&mut Draft) -> Result<T, EngineError>,
     ) -> Result<T, EngineError> {
-        check_active(term, self.waiters.0.view())?;
+        self.check_active(term)?;
 
-        let mut draft = self.draft.try_borrow_mut().map_err(|_| QuorumError::InsideWrite)?;
+        let mut draft = held.draft.try_borrow_mut().map_err(|_| QuorumError::InsideWrite)?;
         step(draft.as_mut().expect("an active leadership has a draft"))
     }
 }
@@ -118,19 +125,8 @@ impl Drop for WakeOnDrop<'_> {
     }
 }
 
-impl View for Phase {
-    type Seen = Phase;
+impl View for () {
+    type Seen = ();
 
-    fn view(&self) -> Phase {
-        *self
-    }
-}
-
-fn check_active(term: &Term, phase: Phase) -> Result<(), EngineError> {
-    term.check()?;
-    match phase {
-        Phase::Elected => Err(QuorumError::NotActive { epoch: term.epoch }.into()),
-        Phase::Active => Ok(()),
-        Phase::HandingOver => Err(QuorumError::HandingOver { epoch: term.epoch }.into()),
-    }
+    fn view(&self) {}
 }

@@ -1,7 +1,6 @@
 //! A leadership from its begin to its end, and its appends. `fetches.rs` counts for it. `writes.rs` and `voter_changes.rs` have its other appends.
 
 use super::draft::Draft;
-use super::draft_lock::Phase;
 use super::encoded::Encoded;
 use super::leader_state::{Checks, LeaderState};
 use super::pauses::Pauses;
@@ -126,7 +125,7 @@ impl Leadership {
     #[doc(alias("bootstrap", "KIP-1170"))]
     pub async fn activate(&self) -> Result<(), EngineError> {
         let _only_activation = self.inner.activation.lock().await;
-        if self.inner.draft.phase() == Phase::Elected {
+        if self.inner.draft.awaits_activation() {
             let draft = self.unless_ended(pin!(self.first_draft())).await?;
             let draft = draft.map_err(|error| self.term().end_after(error))?;
             self.inner.draft.activate(draft).await;
@@ -335,7 +334,7 @@ impl Leadership {
     }
 
     pub(crate) fn is_handing_over(&self) -> bool {
-        self.inner.draft.phase() == Phase::HandingOver
+        self.inner.draft.is_handing_over()
     }
 
     /// `None` unless it has ended with [`resign`](Leadership::resign).
