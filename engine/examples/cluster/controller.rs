@@ -89,16 +89,7 @@ fn create(image: &Image, records: &mut NewRecords, node: &Member, name: &str) ->
     records.push(TopicRecord { name, topic_id, ..Default::default() });
     for (partition_id, broker) in (0..PARTITIONS).zip(brokers.iter().cycle()) {
         let replicas = ArrayBuf::of([broker.id])?;
-        records.push(PartitionRecord {
-            topic_id,
-            partition_id,
-            replicas: replicas.array(),
-            isr: replicas.array(),
-            leader: broker.id,
-            leader_epoch: 0,
-            partition_epoch: 0,
-            ..Default::default()
-        });
+        records.push(PartitionRecord::created(topic_id, partition_id, replicas.array()));
     }
     Ok(Reply::Done)
 }

@@ -37,8 +37,8 @@ fn main() -> Result<(), String> {
     start(&Vec::from_iter(std::env::args().skip(1))).map_err(|error| format!("{error:#}"))
 }
 
-/// A write uses its thread while it checks its records. For large ones, give the runtime several threads.
-#[tokio::main(flavor = "current_thread")]
+/// A large write occupies its worker for a while. The loop runs on this thread, and another worker answers the fetches.
+#[tokio::main(worker_threads = 2)]
 async fn start(args: &[String]) -> Result {
     tracing_subscriber::fmt().with_max_level(tracing::Level::WARN).with_writer(io::stderr).init();
     if args.is_empty() {

@@ -49,6 +49,20 @@ const EMPTY: u8 = 1;
 const USUAL_BYTES_WITHOUT_LISTS: usize = 3 + 20 + 5 + 12 + 1;
 
 impl<'a> PartitionRecord<'a> {
+    /// A partition as Kafka's controller creates it: all replicas are in sync, the first one leads, and both epochs are 0.
+    pub fn created(topic_id: Uuid, partition_id: i32, replicas: Array<'a, i32>) -> PartitionRecord<'a> {
+        PartitionRecord {
+            topic_id,
+            partition_id,
+            replicas,
+            isr: replicas,
+            leader: replicas.iter().next().unwrap_or(-1),
+            leader_epoch: 0,
+            partition_epoch: 0,
+            ..PartitionRecord::default()
+        }
+    }
+
     /// Appends the value of the record if it is the usual one of a snapshot: a version with directories, no reassignment, and no tagged
     /// fields. For any other record, this returns false; use [`MetadataRecord::encode`](super::MetadataRecord::encode).
     ///

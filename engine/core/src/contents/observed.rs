@@ -105,6 +105,11 @@ impl<T: View> Observed<T> {
         self.watches.load(Ordering::Relaxed) > 0
     }
 
+    #[cfg(feature = "loader")]
+    pub(crate) fn has_waiters(&self) -> bool {
+        self.waiters.load(Ordering::Relaxed) > 0
+    }
+
     /// Nothing will change any more: ends every wait.
     pub(crate) fn close(&self) {
         self.closed.store(true, Ordering::Release);

@@ -56,17 +56,8 @@ fn create_topic(
     let replicas = ArrayBuf::<i32>::of([broker.id])?;
     let directories = ArrayBuf::<Uuid>::of(broker.log_dirs.first().copied())?;
     records.push(TopicRecord { name, topic_id, ..TopicRecord::default() });
-    records.push(PartitionRecord {
-        topic_id,
-        partition_id: 0,
-        replicas: replicas.array(),
-        isr: replicas.array(),
-        directories: directories.array(),
-        leader: broker.id,
-        leader_epoch: 0,
-        partition_epoch: 0,
-        ..PartitionRecord::default()
-    });
+    let partition = PartitionRecord::created(topic_id, 0, replicas.array());
+    records.push(PartitionRecord { directories: directories.array(), ..partition });
     Ok(())
 }
 

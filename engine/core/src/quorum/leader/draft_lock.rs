@@ -14,6 +14,11 @@ use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
 use crate::sync::{AtomicBool, Ordering, ReentrantMutex, ReentrantMutexGuard};
 use std::cell::RefCell;
+use std::time::Duration;
+
+/// Most steps take a microsecond, and to wake a task costs more. So a task gives a step this long, unless another task has
+/// already found it to be longer. Without that, 1,000 clients on two threads lost a third of their rate.
+const SHORT_STEP: Duration = Duration::from_micros(200);
 
 pub(super) struct DraftLock {
     has_activated: AtomicBool,
@@ -99,7 +104,13 @@ impl DraftLock {
     async fn when_free<T>(&self, step: impl FnOnce(Held<'_>) -> T) -> T {
         let mut step = Some(step);
         let attempt = |()| {
-            let held = Held { draft: self.draft.try_lock()?, _waiters: WakeOnDrop(&self.waiters) };
+            let draft = if self.waiters.has_waiters() {
+                self.draft.try_lock()
+            } else {
+                self.draft.try_lock_for(SHORT_STEP)
+            };
+
+            let held = Held { draft: draft?, _waiters: WakeOnDrop(&self.waiters) };
             step.take().map(|step| step(held))
         };
 

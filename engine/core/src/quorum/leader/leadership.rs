@@ -23,8 +23,8 @@ use std::sync::Arc;
 
 /// The right to append in one epoch. Get it from [`Member::wait_for_leadership`]. Clones share it.
 ///
-/// A controller needs [`write`](Leadership::write) and [`read`](Leadership::read). No async call blocks its thread while
-/// another thread appends. `append`, `image`, `update_voter`, and `upgrade_to_cluster_id_record` do.
+/// A controller needs [`write`](Leadership::write) and [`read`](Leadership::read). While another thread appends, an async
+/// call waits as a task, after at most 0.2 ms. `append`, `image`, `update_voter`, and `upgrade_to_cluster_id_record` block their thread.
 ///
 /// [`Member::run`] keeps a clone, and calls `activate`, `check_quorum`, and `hand_over`.
 ///

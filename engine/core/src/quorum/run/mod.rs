@@ -27,7 +27,7 @@ use tracing::Instrument;
 impl Member {
     /// Runs this voter or observer until `stop` ends: it finds the leader, follows, campaigns, leads, and
     /// steps down if it cannot commit. Meanwhile, pass each incoming request to [`answer`](Member::answer),
-    /// and append with each [`leadership`](Member::wait_for_leadership).
+    /// and write with its [`leadership`](Member::leadership).
     ///
     /// - `send` carries a request to a [`Peer`], and returns its response. It needs no timeout and no retry.
     ///   Several of its futures can run at once, also for one peer. **The loop may drop them at any time**,
@@ -77,7 +77,7 @@ impl Member {
     /// example with one task for each connection. A response has at most 8 MiB of records, or one larger batch.
     ///
     /// # Errors
-    /// The log is closed, or its disk has failed. Send no response then, and close the connection.
+    /// The log is closed, or its disk has failed. Send the other node an error then, or close the connection.
     pub async fn answer<Slept: Future>(
         &self,
         request: Request,
