@@ -53,7 +53,7 @@ impl Leadership {
     /// must not wait for anything. Inside it, `image` and `append` of this leadership fail.
     ///
     /// `decide` and the check of its records run on the thread that polls this future, with the
-    /// [cost of an append](Leadership::append#cost). So do not poll it in the task of
+    /// cost of an [`append`](Leadership::append). So do not poll it in the task of
     /// [`Member::run`](crate::quorum::Member::run) if it can have many records.
     ///
     /// # Errors
