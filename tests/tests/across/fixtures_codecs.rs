@@ -2,7 +2,7 @@
 
 use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions, Batches, Record, Tail};
 use kraftlog_codecs::control::ControlRecord;
-use kraftlog_codecs::metadata::{Known, MetadataRecord, examine};
+use kraftlog_codecs::metadata::{Known, MetadataRecord, PartitionRecord, examine};
 use kraftlog_tests::fixtures::{Capture, ExpectedBatch, ExpectedFile, captures};
 use serde_json::{Value, json};
 
@@ -223,4 +223,26 @@ fn every_batch_is_built_again_with_the_same_bytes() {
         assert_eq!(other.finish(), *header, "{place}");
         assert!(copied == batch.bytes() && encoded == batch.bytes(), "{place}: the bytes differ");
     });
+}
+
+#[test]
+fn a_created_partition_is_the_one_that_kafka_writes() {
+    let mut count = 0;
+    each_batch(|place, _, batch| {
+        if batch.header().is_control() {
+            return;
+        }
+        for record in batch.records().unwrap() {
+            let decoded = MetadataRecord::decode(record.unwrap().payload()).map(|framed| framed.record);
+            let Ok(MetadataRecord::Partition(kafkas)) = decoded else { continue };
+
+            // Kafka leaves a fenced broker out of the in-sync replicas.
+            if kafkas.partition_epoch == 0 && kafkas.isr.len() == kafkas.replicas.len() {
+                let ours = PartitionRecord::created(kafkas.topic_id, kafkas.partition_id, kafkas.replicas);
+                assert_eq!(PartitionRecord { directories: kafkas.directories, ..ours }, kafkas, "{place}");
+                count += 1;
+            }
+        }
+    });
+    assert!(count >= 100, "only {count} partitions");
 }
