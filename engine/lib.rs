@@ -1,8 +1,8 @@
 //! A log and snapshot storage engine for KRaft nodes, in the files of Apache Kafka 4.x.
 //!
 //! **To write a node, begin with [`Member`].** It starts from a [`NodeConfig`]. While it leads, its
-//! [`Leadership`] appends records, and a [`Commit`] tells when they are committed. For a consensus of your
-//! own, [`bare_log`] has the log alone, with its results and errors.
+//! [`Leadership`] decides and writes in one call, `write`. Its `append` returns a [`Commit`] without waiting.
+//! For records or a consensus of your own, [`bare_log`] has the log alone, with its results and errors.
 //!
 //! The front page of [`kraftlog-core`](kraftlog_core) has a first program. This crate is that engine with the
 //! tools for operators.

@@ -13,6 +13,7 @@
 #![doc = include_str!("../README.md")]
 #![forbid(unsafe_code)]
 
+mod broker_partitions;
 mod config_packer;
 mod difference;
 mod draft;
@@ -39,7 +40,6 @@ mod prefetch;
 mod records;
 mod replay;
 mod replica_codes;
-mod replicas;
 mod secrets;
 mod security;
 mod settings;
@@ -53,6 +53,7 @@ mod undo;
 mod waiting_changes;
 mod write;
 
+pub use broker_partitions::BrokerChange;
 pub use difference::Difference;
 pub use error::{Conflict, ReplayError};
 pub use event::{Event, Leadership};
@@ -68,7 +69,6 @@ pub use nodes::{Broker, Controller, Listener};
 pub use pack::{BatchPacker, PackedBatch};
 pub use partition::{Partition, REPLICAS_MAX};
 pub use replay::Replayer;
-pub use replicas::BrokerChange;
 pub use secrets::is_secret_config;
 pub use security::{Acl, DelegationToken, ScramCredential, ScramUser};
 pub use settings::{ConfigResource, ConfigValue, Quota, QuotaEntity, Settings};

@@ -30,7 +30,9 @@ pub enum Known {
 #[non_exhaustive]
 pub enum NotKnown {
     /// A newer build added the type or the version.
-    #[error("metadata record type {api_key} version {version} is not known; use a newer build")]
+    #[error(
+        "metadata record type {api_key} version {version} is not known; if Kafka wrote it, use a newer build"
+    )]
     Type {
         /// Kafka's number for the type.
         api_key: i16,

@@ -7,10 +7,11 @@ use std::fmt;
 
 /// Any error of the engine. `?` converts the others into it, and [`kind`](EngineError::kind) says what to do.
 ///
-/// Its text and its `source` are those of the error inside, after the [`record_index`](EngineError::record_index) if there is one.
+/// Its text and its `source` are those of the error inside, to which it may add the [`record_index`](EngineError::record_index).
 /// `{:#}` also prints the causes, and so does `Debug`, which is what a `main` function shows.
 pub struct EngineError {
     kind: ErrorKind,
+    /// For the errors whose released form has no field for it.
     record_index: Option<usize>,
     inner: Box<dyn Error + Send + Sync>,
 }

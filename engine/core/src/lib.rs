@@ -1,7 +1,7 @@
 //! The engine of kraftlog: identity, log, snapshots, and vote of a KRaft node, in the files of Apache Kafka 4.x.
 //!
 //! **To write a node, begin with [`Member`].** It starts from a [`NodeConfig`]. While it leads, its
-//! [`Leadership`] appends records, and a [`Commit`] tells when they are committed.
+//! [`Leadership`] decides and writes in one call, `write`. Its `append` returns a [`Commit`] without waiting.
 //!
 //! This is the crate `kraftlog` without the tools for operators, so it builds faster. Both have the same paths and the same types. All
 //! examples use the name `kraftlog`, so give that name to this crate:
@@ -44,7 +44,7 @@
 //!
 //! # Where to continue
 //!
-//! In the repository, `docs/embedding.md` leads from this program to a quorum of three.
+//! In the repository, `docs/embedding.md` leads from this program to three controllers and a broker.
 //!
 //! | name | use |
 //! | --- | --- |
@@ -78,7 +78,7 @@
 //! - `uring` (default): the io_uring back end, on Linux with glibc. See [`io::BackendChoice`] for how one is
 //!   chosen.
 //! - `sim`: the simulated machine, for tests.
-//! - `metrics`: gives the [`Metrics`] of a log to the recorder of the `metrics` crate.
+//! - `metrics`: gives the [`Metrics`] of a log, and those of a member, to the recorder of the `metrics` crate.
 //! - `serde`: `Serialize` and `Deserialize` for the messages of `quorum`.
 #![forbid(unsafe_code)]
 

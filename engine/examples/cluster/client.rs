@@ -6,7 +6,7 @@ use std::io::ErrorKind::ConnectionRefused;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
-/// Tries the controllers in turn, and leaves the one that has answered in the first place. It never repeats a
+/// Tries the controllers in turn, and moves the one that answers to index 0. It never repeats a
 /// call whose outcome is unknown.
 pub(crate) async fn ask_leader(pool: &Pool, controllers: &mut [String], call: &Call) -> Reply {
     loop {

@@ -12,13 +12,14 @@ use kraftlog::codecs::metadata::*;
 use kraftlog::image::Image;
 use kraftlog::prelude::*;
 
-const PARTITIONS: i32 = 2;
-const NO_LEADER: i32 = -1;
+pub(crate) const PARTITIONS: i32 = 2;
+pub(crate) const NO_LEADER: i32 = -1;
 
 type Result = std::result::Result<Reply, EngineError>;
 
 pub(crate) async fn answer(node: Member, call: Call) -> Reply {
     execute(&node, call).await.unwrap_or_else(|error| match error.kind() {
+        // After each other error, a `write` has changed nothing. That does not hold for the wait of a `Commit`.
         ErrorKind::OutcomeUnknown => Reply::Unknown(format!("{error:#}")),
         // The engine does not accept the records, such as the change of a partition that does not exist.
         ErrorKind::Refused | ErrorKind::Invalid => Reply::Refused(format!("{error:#}")),

@@ -1,6 +1,7 @@
 //! Starts the nodes, sends calls, kills the leader, and checks the results. A real cluster has no such file.
 
 use crate::broker::Partitions;
+use crate::controller::{NO_LEADER, PARTITIONS};
 use crate::messages::{Call, Key, Reply};
 use crate::{Result, client, tcp::Pool};
 use std::collections::HashMap;
@@ -11,15 +12,6 @@ use tokio::time::{sleep, timeout};
 
 const BROKER: i32 = 4;
 const TIMEOUT: Duration = Duration::from_secs(60);
-
-/// A drop kills it.
-struct Process(Child);
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        let _ = self.0.kill().and_then(|()| self.0.wait());
-    }
-}
 
 pub(crate) async fn run() -> Result {
     let (folder, addresses) = (tempfile::tempdir()?, free_addresses()?);
@@ -36,14 +28,22 @@ pub(crate) async fn run() -> Result {
     check(&pool, &mut voters, Call::SetConfig(key.clone(), None, "1000".into()), Reply::Done).await?;
 
     println!("killing the leader at {}", voters[0]);
-    nodes.remove(&voters[0]);
+    nodes.get_mut(&voters[0]).ok_or("the leader is no node")?.kill()?;
     check(&pool, &mut voters, Call::ReadConfig(key), Reply::Config(Some("1000".into()))).await?;
     check(&pool, &mut voters, Call::CreateTopic("payments".into()), Reply::Done).await?;
-    timeout(TIMEOUT, wait_for_leaders(&pool, broker, [BROKER; 4])).await?;
+    timeout(TIMEOUT, wait_for_topics(&pool, broker, &["orders", "payments"], BROKER)).await?;
 
     check(&pool, &mut voters, Call::FenceBroker(BROKER), Reply::Done).await?;
-    timeout(TIMEOUT, wait_for_leaders(&pool, broker, [-1; 4])).await?;
+    timeout(TIMEOUT, wait_for_topics(&pool, broker, &["orders", "payments"], NO_LEADER)).await?;
     println!("each acknowledged change is there");
+
+    // The wait closes the input of a node, so that it hands over and stops. A drop after an error does so, too.
+    let exits = nodes.values_mut().map(Child::wait).collect::<Result<Vec<_>, _>>()?;
+    assert_eq!(
+        exits.iter().filter(|exit| exit.success()).count(),
+        3,
+        "the three others stop without an error"
+    );
     Ok(())
 }
 
@@ -63,13 +63,14 @@ async fn check(pool: &Pool, voters: &mut [String], call: Call, expected: Reply) 
 }
 
 /// A broker hears of a change a moment after its commit.
-async fn wait_for_leaders(pool: &Pool, broker: &str, leaders: [i32; 4]) {
-    let mut partitions = Partitions::new();
-    while !partitions.values().eq(&leaders) {
+async fn wait_for_topics(pool: &Pool, broker: &str, topics: &[&str], leader: i32) {
+    let names = topics.iter().flat_map(|topic| (0..PARTITIONS).map(move |id| format!("{topic}-{id}")));
+    let expected = Partitions::from_iter(names.map(|name| (name, leader)));
+
+    while !pool.call(broker, &()).await.is_ok_and(|partitions: Partitions| partitions == expected) {
         sleep(Duration::from_millis(50)).await;
-        partitions = pool.call(broker, &()).await.unwrap_or_default();
     }
-    println!("the broker has these partitions and leaders: {partitions:?}");
+    println!("the broker has these partitions and leaders: {expected:?}");
 }
 
 /// All four are bound at once, so that they differ.
@@ -78,7 +79,7 @@ fn free_addresses() -> Result<Vec<String>> {
     listeners.into_iter().map(|listener| Ok(listener?.local_addr()?.to_string())).collect()
 }
 
-fn format_and_start(id: i32, folder: &Path, address: &str, voters: &[String]) -> Result<Process> {
+fn format_and_start(id: i32, folder: &Path, address: &str, voters: &[String]) -> Result<Child> {
     let (program, id) = (std::env::current_exe()?, id.to_string());
     let command = |action: &str| {
         let mut command = Command::new(&program);
@@ -90,5 +91,5 @@ fn format_and_start(id: i32, folder: &Path, address: &str, voters: &[String]) ->
         return Err(format!("the format of node {id} has failed").into());
     }
     println!("starting {:?}", command("run"));
-    Ok(Process(command("run").stdin(Stdio::piped()).spawn()?))
+    Ok(command("run").stdin(Stdio::piped()).spawn()?)
 }

@@ -78,6 +78,7 @@ fn there_is_one_difference_for_each_snapshot_record_that_differs() {
 }
 
 /// True for a partition that is removed and added again with its topic, which has another name. Its record has no name.
+/// `broker_tests.rs` checks these differences.
 fn has_only_moved(difference: &Difference<'_>, images: [&Image; 2]) -> bool {
     let Difference::Partition(topic, id, _) = difference else { return false };
     let [Some(old), Some(new)] = images.map(|image| image.topics().by_id(topic.id())) else { return false };

@@ -32,7 +32,7 @@ const LAYERS: [(&str, &[&str]); 9] = [
         &[
             "error group prefetch name_order tree tree_difference map",
             "replica_codes partition entry page topics settings secrets security nodes incomplete",
-            "image difference replicas event loss effects",
+            "image difference broker_partitions event loss effects",
             "new_topics new_settings topic_editor waiting_changes config_packer pack draft records undo",
             "replay load write journal editor",
         ],

@@ -29,7 +29,7 @@ impl Display for Sentence<'_> {
             Event::UnknownRecord(api_key) => {
                 write!(
                     f,
-                    "a record of type {api_key} is not known, so its change is missing; use a newer kraftlog"
+                    "a record of type {api_key} is not known, so its change is missing; if Kafka wrote it, use a newer kraftlog"
                 )
             }
             Event::Difference(difference) => of_difference(f, difference, self.1),

@@ -6,6 +6,8 @@
 //! No file says that a log is alone, and this module has no write of its own. An open creates the directory, and begins
 //! an epoch. A removal publishes an empty snapshot, and then removes what is before it. A crash between these two steps
 //! leaves the old records in the log.
+//!
+//! The caller's thread runs this module. It locks only the contents, and only to set and read one flag.
 
 use crate::error::EngineError;
 use crate::files::dir::{MetadataDir, check_path};
@@ -36,7 +38,7 @@ impl MetadataLog {
     /// See [`MetadataLog`](MetadataLog#records-of-your-own) for an example.
     ///
     /// # Errors
-    /// [`OpenError::NotAlone`] for the directory of a node, whose log stays as it is. The kind `Invalid` if `config` has a
+    /// [`OpenError::NotAlone`] for the directory of a node, whose log stays as it is. [`OpenError::DamagedAlone`]. The kind `Invalid` if `config` has a
     /// node id, static voters, or the role of an observer. Those of [`MetadataDir::open`], [`open`](Self::open), and
     /// [`initialize_leader_epoch`](Self::initialize_leader_epoch).
     ///
@@ -64,6 +66,9 @@ impl MetadataLog {
     /// The records of one append stay or go together, and only durable ones go. So the log may start below `offset`.
     /// A file is removed when all its records are; the last segment always stays.
     ///
+    /// **This call and the next open need a few free blocks on the disk.** So free records before the disk is full, or keep
+    /// a file of some MiB that you can remove then.
+    ///
     /// An empty snapshot takes the place of the records, and of all older snapshots. If you keep a state in snapshots,
     /// call [`delete_before`](Self::delete_before) instead.
     ///
@@ -82,7 +87,7 @@ impl MetadataLog {
         loop {
             let start = self.start_offset();
             match self.replace_by_snapshot(offset).await {
-                // Another call may have removed what this one was using. Any other error comes again.
+                // Another call may have removed what this one was using. If the error has another cause, the next attempt returns it.
                 Err(_) if self.start_offset() > start => {}
                 freed => return freed,
             }
@@ -143,16 +148,30 @@ async fn create_dir(rt: &dyn Rt, path: &Path) -> Result<(), OpenError> {
 }
 
 async fn open_locked(dir: MetadataDir, config: LogConfig) -> Result<(MetadataLog, OpenReport), EngineError> {
+    let path = dir.path().to_path_buf();
+    let (log, report) = open_unless_of_quorum(dir, config).await.map_err(|error| {
+        let is_damage = error.kind() == ErrorKind::Corrupt && !matches!(error, OpenError::Io(_));
+        if is_damage { OpenError::DamagedAlone { path, cause: Box::new(error) } } else { error }
+    })?;
+
+    log.initialize_leader_epoch(Epoch(log.last_epoch().0.saturating_add(1))).await?;
+    log.shared().contents.change(|contents| contents.start_alone());
+
+    // Such a log has no vote.
+    Ok((log, OpenReport { quorum_state_missing: false, outdated_vote: None, ..report }))
+}
+
+async fn open_unless_of_quorum(
+    dir: MetadataDir,
+    config: LogConfig,
+) -> Result<(MetadataLog, OpenReport), OpenError> {
     let (path, options) = (dir.path().to_path_buf(), config.clone());
     let checked = on_lane(&**dir.rt(), dir.path(), move |disk| {
         Box::pin(async move { refuse_quorum(&*disk, &path, &options).await })
     });
     checked.await?.unwrap_or(Err(OpenError::LaneGone))?;
 
-    let (log, report) = MetadataLog::open(dir, config).await?;
-    log.initialize_leader_epoch(Epoch(log.last_epoch().0.saturating_add(1))).await?;
-    log.shared().contents.change(|contents| contents.start_alone());
-    Ok((log, report))
+    MetadataLog::open(dir, config).await
 }
 
 /// Looks at the files again, because a format may have come before the lock. A copy of a log may have only its voters.

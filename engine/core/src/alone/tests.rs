@@ -116,3 +116,18 @@ fn calls_that_free_at_the_same_time_all_succeed() {
         });
     }
 }
+
+/// The snapshot of the removal was refused, because it left less than 64 MiB to the log.
+#[test]
+fn records_are_freed_on_a_disk_that_is_almost_full() {
+    let machine = Machine::with_disk(SimDisk::new(FileSystem::Weak, 1), Latency::None, 1);
+    machine.block_on(async {
+        let log = open(&machine).await;
+        for _ in 0..10 {
+            append(&log).await;
+        }
+
+        machine.disk().set_capacity(Some(1 << 20));
+        assert_eq!(log.free_before(Offset(10)).await.unwrap(), Offset(10));
+    });
+}

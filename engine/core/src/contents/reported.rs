@@ -20,7 +20,7 @@ pub(crate) struct Reported {
     pub(crate) end_cause: Option<String>,
 }
 
-/// Also if it is not committed.
+/// The newest voters, committed or not.
 #[derive(Debug, Clone)]
 pub(crate) struct VoterState {
     pub(crate) kraft_version: i16,

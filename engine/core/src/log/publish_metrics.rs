@@ -18,7 +18,8 @@ const RAFT_PREFIXES: [&str; 2] = ["kafka_server_raft_metrics", "kafka_server_raf
 
 impl MetadataLog {
     /// Gives all metrics of this log to the recorder of the `metrics` crate. Call it before each answer of the exporter, or
-    /// every few seconds, and before a close. `docs/observability.md` lists the names.
+    /// every few seconds, and before a close. `docs/observability.md` lists the names. A `Member` has its own
+    /// `publish_metrics`, which adds those of the quorum.
     ///
     /// Counters continue when a log is opened again. For several logs at the same time, use
     /// [`publish_metrics_with`](MetadataLog::publish_metrics_with).

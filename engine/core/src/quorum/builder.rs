@@ -96,7 +96,7 @@ impl MemberBuilder {
     /// which this node has led without an append. With that setting at 0, it appends none.
     ///
     /// Kafka's controllers write these records, too. Without them, the brokers of an idle cluster report a growing lag,
-    /// and its backups count as too old.
+    /// and its backups count as too old. On a full disk, such a record ends the leadership, as each failed append does.
     pub fn no_op_records(mut self) -> MemberBuilder {
         let interval = Duration::from_millis(self.config.idle_interval_ms().unsigned_abs().into());
         self.no_op_interval = Some(interval).filter(|interval| !interval.is_zero());

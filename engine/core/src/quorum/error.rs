@@ -108,7 +108,7 @@ pub enum QuorumError {
     #[non_exhaustive]
     NotActive { epoch: Epoch },
     #[error(
-        "the record does not fit the state of the cluster, so nothing was appended; compare it with `Leadership::image`"
+        "the record does not fit the state of the cluster, so nothing was appended; check the state first, in the closure of `Leadership::write`"
     )]
     Conflict(#[source] kraftlog_image::Conflict),
     #[error(

@@ -183,7 +183,7 @@ impl Member {
         self.log().kraft_version()
     }
 
-    /// The log itself. It is safe to read it, to clean it, and to publish its metrics. **Its calls that vote, append, truncate, or raise the high
+    /// The log itself. It is safe to read it, and to clean it. **Its calls that vote, append, truncate, or raise the high
     /// watermark bypass the rules of this module, and can lose committed records.**
     pub fn unchecked_log(&self) -> &MetadataLog {
         self.log()

@@ -18,7 +18,7 @@
 //! The caller's thread runs this module. Its futures are `Send` if their arguments are. It has no thread or
 //! socket of its own. Epoch, vote, voters, and offsets are those of the log.
 
-// It takes no lock of the log itself: `log/leader_steps.rs` and `log/member_steps.rs` have the steps for that.
+// It takes no lock of the log itself: the files `log/*_steps.rs` have the steps for that.
 // A leadership may call the log while it has locked its draft, its checks, or the setbacks.
 
 mod builder;

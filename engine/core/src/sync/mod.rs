@@ -1,7 +1,7 @@
 //! How threads work together: locks, queues, single answers, and limits. Nothing here knows the log.
 //!
 //! Any thread runs this code, and each type takes only its own lock. Under `--cfg loom`, unit tests get the locks and atomics of
-//! loom, which tries every order of the threads (`loom_models`).
+//! loom, which tries every order of the threads (`loom_models`). No model has the reentrant mutex.
 
 #[cfg(feature = "loader")]
 pub(crate) mod backoff;

@@ -24,6 +24,7 @@ pub enum ErrorKind {
     /// This build or this machine cannot do it.
     Unsupported,
     /// The leadership is over. Records that were not committed yet may be committed by the next leader, or removed. Follow again.
+    /// So the outcome of a `Commit` is unknown. A `Leadership::write` with this error has changed nothing.
     LeadershipEnded,
     /// `Leadership::write` has appended its records, but cannot learn whether they will be committed. Read before you write them again.
     OutcomeUnknown,

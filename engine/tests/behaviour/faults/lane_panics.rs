@@ -197,3 +197,15 @@ fn a_subscriber_that_always_panics_in_a_lane_of_the_loader_fences_the_log() {
         check_later_calls(&place, lane, log);
     }
 }
+
+/// The event of the new role panicked in a drop. During another panic, that aborted the process.
+#[test]
+fn a_subscriber_that_always_panics_does_not_break_the_drop_of_a_leadership() {
+    let _second = Dispatch::new(BrokenLogger);
+    let place = Place::simulated(1, Latency::None);
+    let (node, leadership) = crate::member::nodes::only_leader(&place, |_| {});
+
+    tracing::subscriber::with_default(BrokenLogger, || drop(leadership));
+    assert!(node.leadership().is_none());
+    place.run(node.close()).unwrap();
+}

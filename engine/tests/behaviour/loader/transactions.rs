@@ -60,7 +60,7 @@ fn a_snapshot_that_waits_for_a_transaction_is_a_failure_only_if_the_caller_has_a
 }
 
 #[test]
-fn a_snapshot_that_another_one_or_the_close_overtakes_is_no_failure() {
+fn a_snapshot_that_another_one_overtakes_is_no_failure() {
     for seed in each_seed(0..8) {
         let place = Place::simulated(seed, Latency::Between(1, 20));
         let log = open(&place, 1);

@@ -221,3 +221,28 @@ fn own_records_that_look_like_a_newer_kafka_need_their_options() {
     assert!(error.to_string().contains("`LogConfig::for_own_records`"), "{error}");
     assert_eq!(open_bare(folder.path(), LogConfig::for_own_records()).unwrap().end_offset(), Offset(1));
 }
+
+#[test]
+fn a_sound_log_reports_no_missing_vote_and_a_damaged_one_no_advice_for_a_node() {
+    let folder = tempfile::tempdir().unwrap();
+    let log = try_open(folder.path()).unwrap();
+    for _ in 0..10 {
+        append(&log, &[&"x".repeat(1 << 20)]);
+    }
+    block_on(log.free_before(log.end_offset())).unwrap();
+    block_on(log.close()).unwrap();
+
+    let (log, report) =
+        block_on(MetadataLog::open_alone(folder.path(), LogConfig::for_own_records())).unwrap();
+    assert!(!report.to_string().contains("quorum-state"), "{report}");
+    block_on(log.close()).unwrap();
+
+    let is_snapshot = |path: &PathBuf| path.extension().is_some_and(|end| end == "checkpoint");
+    let (snapshot, mut bytes) = files(folder.path()).into_iter().find(|(path, _)| is_snapshot(path)).unwrap();
+    bytes[70] ^= 1;
+    fs::write(snapshot, bytes).unwrap();
+
+    let error = try_open(folder.path()).unwrap_err();
+    assert!(matches!(error.downcast_ref(), Some(OpenError::DamagedAlone { .. })), "{error}");
+    assert_eq!(error.kind(), ErrorKind::Corrupt);
+}

@@ -92,7 +92,7 @@ pub(super) fn restart_with(place: &Place, member: Member, options: impl FnOnce(&
 }
 
 /// The only voter of a new cluster, with its active leadership.
-pub(super) fn only_leader(place: &Place, options: impl FnOnce(&mut LogConfig)) -> (Member, Leadership) {
+pub(crate) fn only_leader(place: &Place, options: impl FnOnce(&mut LogConfig)) -> (Member, Leadership) {
     let node = restart_with(place, voter(place, 1, 1), options);
     let leadership = place.run(lead(&node, &[]));
     (node, leadership)

@@ -30,7 +30,7 @@ pub enum RevertError {
     Silent(Duration, #[source] Option<ObserveError>),
     /// The log has a record that cannot be applied.
     #[error(
-        "the log of the cluster has a record that this build cannot apply, so its state is not known; use a newer build"
+        "the log of the cluster has a record that this build cannot apply, so its state is not known; if a newer Kafka wrote it, use a newer build; `kraftlog verify` of a node says more"
     )]
     Unreadable,
     /// [`ObserverConfig::cluster_id`] is not set.

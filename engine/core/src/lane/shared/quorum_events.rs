@@ -15,6 +15,7 @@ use crate::values::config::Role;
 use crate::values::error::with_causes;
 use crate::values::ids::{Endpoint, Epoch};
 use crate::values::target::target;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// What may have changed the voters.
 #[derive(Debug, Clone, Copy)]
@@ -58,18 +59,21 @@ impl Shared {
         });
         let Some((node, before, state, voters, cause)) = change else { return };
 
-        tracing::info!(
-            target: target!(),
-            node = node.0,
-            role = state.role.name(),
-            was = before.map(|before| before.role.name()),
-            epoch = state.epoch.0,
-            leader = state.leader.map(|leader| leader.0),
-            is_voter = state.is_voter,
-            ?voters,
-            cause,
-            "the node has a new role or epoch"
-        );
+        // A drop and the handling of a panic come here, too. A subscriber that panics must not end those.
+        let _ = catch_unwind(AssertUnwindSafe(|| {
+            tracing::info!(
+                target: target!(),
+                node = node.0,
+                role = state.role.name(),
+                was = before.map(|before| before.role.name()),
+                epoch = state.epoch.0,
+                leader = state.leader.map(|leader| leader.0),
+                is_voter = state.is_voter,
+                ?voters,
+                cause,
+                "the node has a new role or epoch"
+            );
+        }));
     }
 
     /// Emits an event for each voter that has changed, and for kraft.version. Only the log lane changes them.

@@ -47,7 +47,7 @@ pub(super) struct Room {
 impl Draft {
     pub(super) fn new(image: Image, replayed: ReplayedState) -> Result<Draft, EngineError> {
         if let Some(incomplete) = image.incomplete() {
-            let reason = format!("{incomplete}. Until then, let another node lead");
+            let reason = format!("{incomplete}. This node cannot lead with that log");
             return Err(QuorumError::NotUnderstood { reason }.into());
         }
         Ok(Draft {

@@ -2,7 +2,7 @@
 //!
 //! An append holds the draft while it checks its records, which takes seconds for millions of them. So only the
 //! calls that are not async block their thread for it. An async call waits as a task, and never holds the draft
-//! across an await. The phase can be read without a lock.
+//! across an await. Two flags tell without that lock whether the leadership is active.
 //!
 //! Whoever comes first after a release gets the draft. With a queue, a thread could block behind a task that only
 //! this thread can run.
@@ -16,8 +16,8 @@ use crate::sync::{AtomicBool, Ordering, ReentrantMutex, ReentrantMutexGuard};
 use std::cell::RefCell;
 use std::time::Duration;
 
-/// Most steps take a microsecond, and to wake a task costs more. So a task gives a step this long, unless another task has
-/// already found it to be longer. Without that, 1,000 clients on two threads lost a third of their rate.
+/// Most steps take a microsecond, and to wake a task costs more. So a task blocks for up to this time before it waits as a
+/// task, unless another one waits already. Without that, 1,000 clients on two threads lost a third of their rate.
 const SHORT_STEP: Duration = Duration::from_micros(200);
 
 pub(super) struct DraftLock {

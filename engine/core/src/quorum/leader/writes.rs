@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 /// The records that the closure of a [`write`](Leadership::write) adds. They take effect together or not at all.
 pub struct NewRecords {
-    /// Or why one of them cannot be encoded.
+    /// The records, or the first error of their encoding.
     encoded: Result<Encoded, EngineError>,
 }
 

@@ -32,6 +32,7 @@ impl Member {
     /// - `send` carries a request to a [`Peer`], and returns its response. It needs no timeout and no retry.
     ///   Several of its futures can run at once, also for one peer. **The loop may drop them at any time**,
     ///   so never reuse a connection whose response was not read. None must wait behind a large response.
+    ///   **Keep your connections**: with one for each request, a busy follower runs out of ports.
     /// - `sleep` is that of your runtime, such as `tokio::time::sleep`. The times are the
     ///   [`Timers`](crate::node::Timers) of the configuration.
     /// - After `stop`, a leader waits for its last commit, and hands over. Keep answering requests until

@@ -52,7 +52,7 @@ pub enum AppendError {
         if *cause == NotKnown::Empty {
             "cannot be stored; give it at least one byte, or leave it out"
         } else {
-            "is not an encoded metadata record that this build can read; encode it with `MetadataRecord::encode`, or set `LogConfig::check_records` to false"
+            "is not an encoded metadata record that this build can read; encode it with `MetadataRecord::encode`, or open the log with `LogConfig::for_own_records`, which sets `check_records` to false"
         }
     )]
     BadRecord {

@@ -359,6 +359,19 @@ pub enum OpenError {
         /// The file, or the folder of a log that has voters.
         path: PathBuf,
     },
+    /// [`open_alone`](crate::MetadataLog::open_alone) has found damage.
+    #[error(
+        "the log in {} is damaged, and `kraftlog repair` does not change a log of your own records; keep the directory, and put a backup into a new one. The cause has advice for a node of a quorum, which does not apply",
+        path.display()
+    )]
+    #[non_exhaustive]
+    DamagedAlone {
+        /// The directory.
+        path: PathBuf,
+        /// The damage.
+        #[source]
+        cause: Box<OpenError>,
+    },
 }
 
 fn crcs(stored: Option<u32>, computed: Option<u32>) -> String {
@@ -404,6 +417,7 @@ impl OpenError {
             | OpenError::LostRecords { .. }
             | OpenError::FolderLost { .. }
             | OpenError::OtherBatch { .. }
+            | OpenError::DamagedAlone { .. }
             | OpenError::QuorumStateInvalid { .. }
             | OpenError::PartitionMetadataInvalid { .. } => ErrorKind::Corrupt,
             OpenError::MigrationUnfinished { .. }

@@ -47,6 +47,7 @@ fn a_record_with_an_unknown_field_is_refused() {
             .contains("tagged field 100 of record type 2, so nothing was appended; leave that out"),
         "{error}"
     );
+    assert_eq!(error.record_index(), Some(0));
     assert!(matches!(refusal(Err::<(), _>(error)), QuorumError::NotUnderstood { .. }));
     assert!(leadership.image().unwrap().topics().is_empty());
 

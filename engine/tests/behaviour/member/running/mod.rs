@@ -3,7 +3,8 @@
 mod elections;
 mod growth;
 mod links;
-mod observed;
+mod metrics_and_events;
+mod no_ops;
 mod outages;
 mod reads;
 mod room;
@@ -21,7 +22,7 @@ use kraftlog::io::error::Result as IoResult;
 use kraftlog::io::sim::Latency;
 use kraftlog::io::{BoxFuture, Op, Rt};
 use kraftlog::prelude::*;
-use kraftlog::quorum::{Peer, QuorumError, Request, Response};
+use kraftlog::quorum::{MemberBuilder, Peer, QuorumError, Request, Response};
 use std::cell::{Cell, RefCell};
 use std::future::pending;
 use std::path::Path;
@@ -92,6 +93,14 @@ impl Running {
             bytes_on_way_max: Cell::new(0),
             resets: RefCell::new(Box::new(|_, _, _| false)),
         }
+    }
+
+    fn restarted(mut self, builder: impl Fn(&Place, NodeConfig) -> MemberBuilder) -> Running {
+        for (node, disk) in self.nodes.iter_mut().zip(&self.disks) {
+            self.place.run(node.close()).unwrap();
+            *node = self.place.run(builder(&disk.under(&self.place), node.config().clone()).start()).unwrap();
+        }
+        self
     }
 
     /// The nodes run until the test is done.

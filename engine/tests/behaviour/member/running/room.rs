@@ -7,14 +7,12 @@ use kraftlog::LogConfig;
 use kraftlog::prelude::*;
 use kraftlog::quorum::QuorumError;
 
+/// A small one of each kind.
+pub(super) const LIMITS: [fn(&mut LogConfig); 2] =
+    [|options| options.uncommitted_records_max = 5, |options| options.queue_bytes_max = 1000];
+
 pub(super) fn limited(voters: i32, limit: impl Fn(&mut LogConfig)) -> Running {
-    let mut quorum = Running::new(1, voters);
-    for (node, disk) in quorum.nodes.iter_mut().zip(&quorum.disks) {
-        quorum.place.run(node.close()).unwrap();
-        let builder = builder(&disk.under(&quorum.place), node.config().clone()).log_options(&limit);
-        *node = quorum.place.run(builder.start()).unwrap();
-    }
-    quorum
+    Running::new(1, voters).restarted(|place, config| builder(place, config).log_options(&limit))
 }
 
 fn append(leadership: &Leadership, prefix: &str, count: usize) -> Result<Commit, EngineError> {
@@ -43,9 +41,7 @@ fn appends_are_refused_at_the_limit_until_a_commit_makes_room() {
 
 #[test]
 fn clients_that_wait_for_room_are_refused_by_neither_limit() {
-    let limits: [fn(&mut LogConfig); 2] =
-        [|options| options.uncommitted_records_max = 5, |options| options.queue_bytes_max = 1000];
-    for limit in limits {
+    for limit in LIMITS {
         let quorum = limited(2, limit);
         quorum.run(async {
             let (_, leadership) = quorum.settled().await;

@@ -89,4 +89,8 @@ fn an_append_of_kraft_version_warns_and_names_the_upgrade() {
         });
     });
     assert!(warnings.contains("call `Leadership::upgrade_kraft_version`"), "{warnings}");
+
+    let (_node, leadership) = only_leader(&quorum.place.another(), |_| {});
+    let other = FeatureLevelRecord { name: "group.version", ..record };
+    assert_eq!(warnings_of(|| drop(leadership.append([other]).unwrap())), "");
 }

@@ -1,14 +1,12 @@
-//! The call that decides and writes, and the records of an idle leader.
+//! The call that decides and writes.
 
-use super::room::limited;
+use super::room::{LIMITS, limited};
 use super::{Delay, Running};
 use crate::member::nodes::*;
 use futures_util::future::{join, join_all};
-use kraftlog::codecs::metadata::{ClusterIdRecord, NoOpRecord};
-use kraftlog::codecs::properties::Properties;
+use kraftlog::codecs::metadata::ClusterIdRecord;
 use kraftlog::image::Image;
 use kraftlog::prelude::*;
-use kraftlog::{Isolation, LogConfig};
 use std::pin::pin;
 
 type Closure = fn(&Image, &mut NewRecords) -> Result<(), EngineError>;
@@ -110,9 +108,7 @@ fn a_leader_that_is_cut_off_refuses_nobody_and_tells_an_unknown_outcome_from_non
 
 #[test]
 fn writes_wait_for_room_and_are_refused_by_neither_limit() {
-    let limits: [fn(&mut LogConfig); 2] =
-        [|options| options.uncommitted_records_max = 5, |options| options.queue_bytes_max = 1000];
-    for limit in limits {
+    for limit in LIMITS {
         let quorum = limited(2, limit);
         quorum.run(async {
             let (_, leadership) = quorum.settled().await;
@@ -123,61 +119,4 @@ fn writes_wait_for_room_and_are_refused_by_neither_limit() {
             }
         });
     }
-}
-
-/// A quorum whose nodes ask for NoOpRecords, with this `metadata.max.idle.interval.ms`.
-fn with_no_ops(interval_ms: Option<&str>) -> Running {
-    let mut quorum = Running::new(1, 3);
-    for (node, disk) in quorum.nodes.iter_mut().zip(&quorum.disks) {
-        quorum.place.run(node.close()).unwrap();
-
-        let dir = node.config().metadata_dir().to_str().unwrap();
-        let given = node.config().settings().written().iter().chain([("log.dirs", dir)]);
-        let interval = interval_ms.map(|ms| ("metadata.max.idle.interval.ms", ms));
-        let config = NodeConfig::from_properties(&Properties::from_iter(given.chain(interval))).unwrap();
-
-        *node =
-            quorum.place.run(builder(&disk.under(&quorum.place), config).no_op_records().start()).unwrap();
-    }
-    quorum
-}
-
-#[test]
-fn an_idle_leader_appends_a_no_op_record_in_each_interval_if_it_was_asked_to() {
-    let cases = [
-        (Running::new(1, 3), 0),
-        (with_no_ops(None), 20),
-        (with_no_ops(Some("2000")), 5),
-        (with_no_ops(Some("0")), 0),
-    ];
-    for (quorum, expected) in cases {
-        quorum.run(async {
-            let (leader, leadership) = quorum.settled().await;
-            quorum.sleep(2000).await;
-            let before = queued_end(&leadership);
-            quorum.sleep(10_000).await;
-            assert_eq!(queued_end(&leadership), before + expected);
-
-            let log = quorum.nodes[leader].unchecked_log();
-            for record in log.read(before, Isolation::Committed, 1 << 20).await.unwrap().records() {
-                let record = MetadataRecord::decode(record.unwrap().payload()).unwrap().record;
-                assert_eq!(record, NoOpRecord::default().into());
-            }
-        });
-    }
-}
-
-#[test]
-fn a_busy_leader_appends_no_no_op_record() {
-    let quorum = with_no_ops(None);
-    quorum.run(async {
-        let (_, leadership) = quorum.settled().await;
-        let before = queued_end(&leadership);
-
-        for number in 0..20 {
-            assert!(create(&leadership, &number.to_string()).await.unwrap());
-            quorum.sleep(300).await;
-        }
-        assert_eq!(queued_end(&leadership), before + 20);
-    });
 }

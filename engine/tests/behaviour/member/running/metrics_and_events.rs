@@ -112,6 +112,15 @@ fn the_metrics_follow_an_election_an_outage_and_a_close() {
 }
 
 #[test]
+fn a_voter_shows_its_vote() {
+    let (place, exporter) = (simulated(), Exporter::default());
+    let [one, two, three] = voters(&place);
+    let _leadership = place.run(elect(&one, &[&two]));
+
+    assert_eq!([&two, &three].map(|node| exporter.raft(node, "current_vote")), [1.0, -1.0]);
+}
+
+#[test]
 fn a_follower_reports_an_outage_once_and_each_event_of_the_quorum_names_its_node() {
     let quorum = Running::new(1, 3);
     let (_leadership, election) =

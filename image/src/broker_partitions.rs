@@ -46,20 +46,7 @@ impl Image {
     /// Each change of a partition counts, also one of its in-sync replicas. A new election has another
     /// [`leader_epoch`](Partition::leader_epoch). A topic whose id has another name now counts as deleted and created.
     ///
-    /// ```
-    /// use kraftlog_image::{BrokerChange, Image};
-    ///
-    /// fn react(old: &Image, new: &Image, broker: i32) {
-    ///     for change in old.changes_for_broker(new, broker) {
-    ///         match change {
-    ///             BrokerChange::Lost(topic, partition) => println!("remove {}-{}", topic.name(), partition.id),
-    ///             BrokerChange::Leads(topic, partition) => println!("lead {}-{}", topic.name(), partition.id),
-    ///             BrokerChange::Follows(topic, partition) => println!("follow {}-{}", topic.name(), partition.id),
-    ///             _ => {}
-    ///         }
-    ///     }
-    /// }
-    /// ```
+    /// In the repository, `docs/embedding.md` has the loop of a broker.
     pub fn changes_for_broker<'a>(
         &'a self,
         after: &'a Image,
