@@ -2,12 +2,12 @@
 //!
 //! `cargo run --example own_records`
 
-use kraftlog::LogConfig;
 use kraftlog::bare_log::{MetadataLog, Replayed};
+use kraftlog::{EngineError, LogConfig};
 
 #[tokio::main(flavor = "current_thread")]
-async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let folder = tempfile::tempdir()?;
+async fn main() -> Result<(), EngineError> {
+    let folder = tempfile::tempdir().expect("a temporary directory");
 
     let (log, _) = MetadataLog::open_alone(folder.path(), LogConfig::for_own_records()).await?;
     for byte in 0..10 {
@@ -18,10 +18,17 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 
     // After a restart or a crash, the replay has each record that was durable.
     let (log, _) = MetadataLog::open_alone(folder.path(), LogConfig::for_own_records()).await?;
-    let mut replay = log.replay(Some(log.start_offset()));
-    while let Replayed::Batch(batch) = replay.next().await? {
-        for record in batch.records()? {
-            println!("a record of {} bytes", record?.payload().len());
+    let mut replay = log.replay(None);
+    loop {
+        match replay.next().await? {
+            Replayed::Batch(batch) => {
+                for record in batch.records()? {
+                    println!("a record of {} bytes", record?.payload().len());
+                }
+            }
+            Replayed::CaughtUp(_) => break,
+            // An empty snapshot stands for the records that were freed.
+            _ => {}
         }
     }
 
@@ -32,6 +39,6 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 }
 
 #[test]
-fn runs() -> Result<(), Box<dyn std::error::Error>> {
+fn runs() -> Result<(), EngineError> {
     main()
 }

@@ -52,6 +52,7 @@ fn calm(place: &Place, line: &str) -> String {
         "of another node",
         "contradict",
         "move it",
+        "one of several voters",
     ] {
         assert!(!text.contains(words), "{line} says {words:?}: {text}");
     }
@@ -116,7 +117,13 @@ fn damage_in_such_a_log_needs_a_backup_of_its_program() {
     place.write(LOG, bytes);
 
     let advice = "a backup in a new directory";
-    place.run(&["verify", "d"]).expect(1, "CorruptBatch (corrupt)").expect(1, advice);
+    let verified = place.run(&["verify", "d"]).expect(1, "CorruptBatch (corrupt)").expect(1, advice);
+    assert!(
+        !verified.out.contains("foreign") && !verified.out.contains("checksums are right"),
+        "{}",
+        verified.out
+    );
+
     let refused = place.run(&["repair", "d", "--yes"]).expect(5, advice);
     assert!(!refused.out.contains("kraftlog restore"), "{}", refused.out);
 

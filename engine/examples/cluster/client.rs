@@ -26,6 +26,6 @@ pub(crate) async fn ask(pool: &Pool, address: &str, call: &Call) -> Reply {
     match timeout(Duration::from_secs(5), pool.call(address, call)).await {
         Ok(Ok(reply)) => reply,
         Ok(Err(error)) if error.kind() == ConnectionRefused => Reply::TryAnother(error.to_string()),
-        _ => Reply::Unknown(format!("no answer from {address}")),
+        failure => Reply::Unknown(format!("no answer from {address}: {failure:?}")),
     }
 }

@@ -5,7 +5,7 @@
 //! reliable as a success.
 //!
 //! To stay short, it gives each partition one replica, and does not check whether an id, a name, or a value
-//! is legal.
+//! is legal. Its brokers register no listeners and no `features`, which `upgrade_kraft_version` would need.
 
 use crate::messages::{Call, Key, Reply};
 use kraftlog::codecs::metadata::*;
@@ -56,8 +56,7 @@ fn register(image: &Image, records: &mut NewRecords, broker_id: i32) -> Result {
         rack: None,
         ..Default::default()
     });
-    change_leaders(image, records, broker_id, broker_id);
-    Ok(Reply::Done)
+    change_leaders(image, records, broker_id, broker_id)
 }
 
 fn fence(image: &Image, records: &mut NewRecords, id: i32) -> Result {
@@ -66,15 +65,18 @@ fn fence(image: &Image, records: &mut NewRecords, id: i32) -> Result {
     };
 
     records.push(FenceBrokerRecord { id, epoch: broker.epoch, ..Default::default() });
-    change_leaders(image, records, id, NO_LEADER);
-    Ok(Reply::Done)
+    change_leaders(image, records, id, NO_LEADER)
 }
 
-fn change_leaders(image: &Image, records: &mut NewRecords, broker: i32, leader: i32) {
+fn change_leaders(image: &Image, records: &mut NewRecords, broker: i32, leader: i32) -> Result {
+    // Without the last leader, a controller of Kafka would never elect one for these partitions again.
+    let last = ArrayBuf::of((leader == NO_LEADER).then_some(broker))?;
+    let change = PartitionChangeRecord { leader, last_known_elr: Some(last.array()), ..Default::default() };
+
     for (topic, partition) in image.partitions_of(broker) {
-        let (topic_id, partition_id) = (topic.id(), partition.id);
-        records.push(PartitionChangeRecord { topic_id, partition_id, leader, ..Default::default() });
+        records.push(PartitionChangeRecord { topic_id: topic.id(), partition_id: partition.id, ..change });
     }
+    Ok(Reply::Done)
 }
 
 fn create(image: &Image, records: &mut NewRecords, node: &Member, name: &str) -> Result {

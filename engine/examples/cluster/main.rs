@@ -11,6 +11,9 @@
 //! The node listens at the address LISTEN, such as 127.0.0.1:9091. It reaches the controllers 1, 2, and so
 //! on at the addresses VOTER. A node with a higher id is a broker.
 //!
+//! A copy needs kraftlog with the feature `serde`, tokio, serde with `derive`, postcard with `alloc`, tracing, and
+//! tracing-subscriber. The demo also needs tempfile.
+//!
 //! To add a call, give it a variant in `messages.rs`, and a function in `controller.rs`.
 
 mod broker;
@@ -40,6 +43,7 @@ fn main() -> Result<(), String> {
 /// A large write occupies its worker for a while. The loop runs on this thread, and another worker answers the fetches.
 #[tokio::main(worker_threads = 2)]
 async fn start(args: &[String]) -> Result {
+    // At the level INFO, a node also reports each change of its role.
     tracing_subscriber::fmt().with_max_level(tracing::Level::WARN).with_writer(io::stderr).init();
     if args.is_empty() {
         return demo::run().await;
@@ -96,7 +100,7 @@ async fn serve(node: Member, listener: TcpListener) -> Result {
 }
 
 /// The input of a node ends with the process that has started it, so no node is left behind. A service
-/// would wait for SIGTERM instead.
+/// must wait for SIGTERM instead, because its input is empty, and it would stop at once.
 async fn end_of_input() {
     let (ended, wait) = tokio::sync::oneshot::channel();
     std::thread::spawn(|| ended.send(io::copy(&mut io::stdin(), &mut io::sink())));

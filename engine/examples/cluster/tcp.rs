@@ -103,10 +103,16 @@ async fn write_frame(stream: &mut TcpStream, message: &impl Serialize) -> Result
 async fn read_frame<T: DeserializeOwned>(stream: &mut TcpStream, bytes_max: u32) -> Result<T> {
     let length = stream.read_u32().await?;
     if length > bytes_max {
-        return Err(Error::other(format!("a message has {length} bytes, but the limit is {bytes_max}")));
+        return Err(bad_frame(format!("a message has {length} bytes, but the limit is {bytes_max}")));
     }
 
     let mut bytes = vec![0; length as usize];
     stream.read_exact(&mut bytes).await?;
-    postcard::from_bytes(&bytes).map_err(Error::other)
+    postcard::from_bytes(&bytes).map_err(bad_frame)
+}
+
+/// The other side only sees that its connection closes.
+fn bad_frame(reason: impl std::fmt::Display) -> Error {
+    tracing::warn!("closing a connection after a message that cannot be read: {reason}");
+    Error::other(reason.to_string())
 }

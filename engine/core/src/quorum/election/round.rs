@@ -203,7 +203,7 @@ impl<'a> Round<'a> {
 fn belongs_to(answer: &Answer<VoteRequest, bool>, request: &VoteRequest) -> bool {
     let belongs = answer.request == *request && answer.from == request.voter.id;
     if !belongs {
-        tracing::warn!(target: "kraftlog::quorum::round", node = request.candidate.id.0, voter = %request.voter.id, "the answer to a vote has another request or sender, and does not count");
+        tracing::warn!(target: "kraftlog::quorum::round", node = request.candidate.id.0, voter = %request.voter.id, sender = %answer.from, "the answer to a vote has another request or sender, and does not count; check the address of that voter, and that the network gives each response to its request");
     }
     belongs
 }

@@ -37,15 +37,19 @@ impl Leadership {
     /// ```
     /// # extern crate kraftlog_core as kraftlog;
     /// # use kraftlog::prelude::*;
-    /// # use kraftlog::codecs::metadata::RemoveTopicRecord;
-    /// /// False if there is no such topic.
-    /// async fn delete_topic(leadership: &Leadership, name: &str) -> Result<bool, EngineError> {
-    ///     let deleted = leadership.write(|image, records| {
-    ///         let Some(topic) = image.topics().by_name(name) else { return Ok(false) };
-    ///         records.push(RemoveTopicRecord { topic_id: topic.id(), ..Default::default() });
-    ///         Ok(true)
+    /// # use kraftlog::codecs::metadata::ProducerIdsRecord;
+    /// /// Gives a broker 1,000 producer ids that nobody else gets, and returns the first one.
+    /// async fn allocate_ids(leader: &Leadership, broker_id: i32) -> Result<i64, EngineError> {
+    ///     let allocated = leader.write(|image, records| {
+    ///         let broker = image.brokers().get(&broker_id);
+    ///         let broker = broker.ok_or_else(|| EngineError::new(ErrorKind::Refused, "no such broker"))?;
+    ///
+    ///         let first = image.next_producer_id().unwrap_or(0);
+    ///         let (broker_epoch, next_producer_id) = (broker.epoch, first + 1000);
+    ///         records.push(ProducerIdsRecord { broker_id, broker_epoch, next_producer_id, ..Default::default() });
+    ///         Ok(first)
     ///     });
-    ///     deleted.await
+    ///     allocated.await
     /// }
     /// ```
     ///

@@ -52,6 +52,13 @@ impl Tally {
 
 /// Replaces each next step that takes the directory for that of a KRaft node.
 pub(super) fn advise(report: &mut NodeReport) {
+    // Such a log has no vote. Its damage must not hide behind the words "the checksums are right".
+    report.notes.retain(|note| note.kind != Kind::VoteMissing);
+    if report.findings.iter().any(|finding| finding.verdict == Verdict::Corrupt && !is_of_sound_log(finding))
+    {
+        report.findings.retain(|finding| !is_of_sound_log(finding));
+    }
+
     for finding in report.findings.iter_mut().chain(&mut report.notes) {
         let Some(remedy) = remedy(finding) else { continue };
 
@@ -62,12 +69,17 @@ pub(super) fn advise(report: &mut NodeReport) {
     }
 }
 
-/// `None` if its next step fits any log.
-fn remedy(finding: &Finding) -> Option<Remedy> {
+/// True for what each log of other records gets, because it is not that of a node.
+fn is_of_sound_log(finding: &Finding) -> bool {
     let is_about_records = finding.expected == RECORDS_OF_KRAFT
         || matches!(finding.kind, Kind::UnknownRecordType | Kind::ReplayConflict | Kind::SnapshotContent);
     let lacks_identity = finding.kind == Kind::DirectoryHasData && finding.remedy == Remedy::Identity;
-    if is_about_records || lacks_identity {
+    is_about_records || lacks_identity
+}
+
+/// `None` if its next step fits any log.
+fn remedy(finding: &Finding) -> Option<Remedy> {
+    if is_of_sound_log(finding) {
         return Some(Remedy::Operator(OTHER_RECORDS));
     }
 
