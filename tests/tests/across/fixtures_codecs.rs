@@ -229,7 +229,8 @@ fn every_batch_is_built_again_with_the_same_bytes() {
 fn a_created_partition_is_the_one_that_kafka_writes() {
     let mut count = 0;
     each_batch(|place, _, batch| {
-        if batch.header().is_control() {
+        // That capture has random fields, and no controller has written it.
+        if batch.header().is_control() || place.starts_with("records-every-version") {
             return;
         }
         for record in batch.records().unwrap() {

@@ -159,8 +159,9 @@ impl Leadership {
     /// If the records depend on the state, or a client gets the refusal, use [`write`](Leadership::write).
     ///
     /// # Cost
-    /// The caller's thread encodes and checks the records. A million take 0.2 s as new partitions, 0.45 s as changes, and 1 s as topics (one append, CPU time of a release build on an AMD EPYC). That thread also blocks
-    /// while another one appends. So call a large append outside of your runtime's workers, for example in tokio's `spawn_blocking`.
+    /// The caller's thread encodes and checks the records. A million take 0.2 s as new partitions, 0.45 s as changes, and 1 s as
+    /// topics. That is the CPU time of one append, in a release build on an AMD EPYC. The thread also blocks while another one
+    /// appends. So call a large append outside of your runtime's workers, for example in tokio's `spawn_blocking`.
     ///
     /// # Errors
     /// A record does not fit the [`image`](Leadership::image), such as a second topic with one name; a Kafka controller could not
