@@ -5,10 +5,10 @@
 //! is queued after it is refused.
 
 use crate::sync::OnceLock;
+use crate::sync::guard::emit_without_panic;
 use crate::values::error::Fenced;
 use crate::values::target::target;
 use kraftlog_io::IoError;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// Empty while the log may write.
 pub(crate) struct Fence {
@@ -23,10 +23,9 @@ impl Fence {
     /// Keeps `cause` if it is the first. Returns the first cause. The caller then wakes the tasks that wait.
     pub(crate) fn raise(&self, cause: IoError) -> Fenced {
         let fenced = self.first.get_or_init(|| {
-            // The subscriber may panic in each event, and the fence must still be raised.
-            let _ = catch_unwind(AssertUnwindSafe(|| {
+            emit_without_panic(|| {
                 tracing::error!(target: target!(), %cause, reason = %cause.cause, path = %cause.path.display(), "the directory is fenced");
-            }));
+            });
             Fenced { cause }
         });
         fenced.clone()

@@ -11,11 +11,11 @@ use crate::contents::reported::VoterState;
 use crate::contents::role::{QuorumRole, RoleFacts, RoleState};
 use crate::lane::shared::order::Order;
 use crate::lane::shared::state::Shared;
+use crate::sync::guard::emit_without_panic;
 use crate::values::config::Role;
 use crate::values::error::with_causes;
 use crate::values::ids::{Endpoint, Epoch};
 use crate::values::target::target;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// What may have changed the voters.
 #[derive(Debug, Clone, Copy)]
@@ -59,8 +59,8 @@ impl Shared {
         });
         let Some((node, before, state, voters, cause)) = change else { return };
 
-        // A drop and the handling of a panic come here, too. A subscriber that panics must not end those.
-        let _ = catch_unwind(AssertUnwindSafe(|| {
+        // A drop and the handling of a panic come here, too.
+        emit_without_panic(|| {
             tracing::info!(
                 target: target!(),
                 node = node.0,
@@ -73,7 +73,7 @@ impl Shared {
                 cause,
                 "the node has a new role or epoch"
             );
-        }));
+        });
     }
 
     /// Emits an event for each voter that has changed, and for kraft.version. Only the log lane changes them.
