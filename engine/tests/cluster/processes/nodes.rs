@@ -3,6 +3,7 @@
 use crate::client::ask_leader;
 use crate::messages::{Call, Reply};
 use crate::tcp::Pool;
+use kraftlog::codecs::quorum::QuorumState;
 use rustix::process::{Pid, Signal, kill_process};
 use std::collections::BTreeMap;
 use std::os::unix::process::CommandExt;
@@ -81,12 +82,11 @@ impl Nodes {
     }
 
     /// The highest epoch that a controller has stored, and its leader if one is known.
-    pub(super) fn election(&self) -> (i64, Option<usize>) {
+    pub(super) fn election(&self) -> (i32, Option<usize>) {
         let stored = |node: usize| {
             let file = self.folder.path().join(format!("{}/__cluster_metadata-0/quorum-state", node + 1));
-            let state: serde_json::Value = serde_json::from_slice(&std::fs::read(file).ok()?).unwrap();
-            let leader = usize::try_from(state["leaderId"].as_i64().unwrap() - 1).ok();
-            Some((state["leaderEpoch"].as_i64().unwrap(), leader))
+            let state = QuorumState::parse(&std::fs::read(file).ok()?).unwrap();
+            Some((state.leader_epoch, state.leader_id.map(|id| usize::try_from(id - 1).unwrap())))
         };
         (0..CONTROLLERS).filter_map(stored).max().unwrap()
     }
