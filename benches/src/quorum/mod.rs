@@ -5,10 +5,12 @@
 
 mod load;
 mod observer;
+mod reader;
 mod row;
 mod turn;
 
 pub use load::{Load, Mix};
+pub use reader::Reader;
 pub use row::Row;
 pub use turn::{Length, Turn};
 
@@ -17,6 +19,7 @@ use crate::runtime::Runtime;
 use kraftlog::prelude::*;
 use kraftlog::quorum::{MemberBuilder, Peer};
 use kraftlog_io::LocalExecutor;
+use reader::Progress;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::pending;
@@ -45,6 +48,7 @@ pub struct Quorum {
     voters: Rc<Voters>,
     leadership: Leadership,
     load: Rc<Load>,
+    readers: Vec<Progress>,
     tasks: JoinSet<()>,
 }
 
@@ -74,7 +78,8 @@ impl Way {
 }
 
 impl Quorum {
-    /// Starts the nodes of `row` in the empty directory `dir`, and fills the cluster.
+    /// Starts the nodes of `row` in the empty directory `dir`, and fills the cluster. Its readers have
+    /// seen all of that.
     pub fn start(dir: &Path, row: Row, way: Way) -> Quorum {
         let runtime = match way {
             Way::Default => Runtime::tokio_with_timers(),
@@ -83,7 +88,7 @@ impl Quorum {
         let executor = (way == Way::TokioUring).then(|| runtime.executor());
         let voters = Rc::new(runtime.block_on(Voters::start(dir, row.voters, executor)));
 
-        let mut tasks = JoinSet::new();
+        let (mut tasks, mut readers) = (JoinSet::new(), Vec::new());
         let (leadership, load) = runtime.block_on(async {
             for member in voters.iter() {
                 tasks.spawn_local(Rc::clone(&voters).run(member.clone()));
@@ -99,6 +104,12 @@ impl Quorum {
                 must(member.loader().write_snapshot().await, dir);
             }
 
+            if row.has_reader {
+                for member in voters.iter() {
+                    readers.push(Reader::start(member).await.spawn(&mut tasks));
+                }
+            }
+
             for number in 0..row.observers {
                 let follower = voters.iter().find(|member| member.id() != leader.id());
                 let request = must(follower.expect("a second voter").follower().request(), dir);
@@ -106,11 +117,11 @@ impl Quorum {
             }
             (leadership, Rc::new(load))
         });
-        Quorum { runtime, row, voters, leadership, load, tasks }
+        Quorum { runtime, row, voters, leadership, load, readers, tasks }
     }
 
     /// Runs the clients of the row. The turn ends when each voter has loaded all records, and has written the
-    /// snapshots that are due.
+    /// snapshots that are due, and when each reader has seen the last commit.
     pub fn turn(&self, length: Length) -> Turn {
         let (row, leadership, load) = (self.row, self.leadership(), self.load());
         let append = async move || {
@@ -122,7 +133,7 @@ impl Quorum {
         };
 
         let snapshots_before = self.snapshots();
-        let turn = Turn::measure(&self.runtime, row, length, append, self.voters.settle());
+        let turn = Turn::measure(&self.runtime, row, length, append, self.settle());
         Turn { snapshots: self.snapshots() - snapshots_before, ..turn }
     }
 
@@ -151,16 +162,30 @@ impl Quorum {
         self.voters.count_snapshots()
     }
 
-    /// Closes the nodes. It panics if a voter or an observer has failed, because the results are then wrong.
+    /// Closes the nodes. It panics if one of their tasks has failed, because the results are then wrong.
     pub fn close(mut self) {
         self.runtime.block_on(async {
-            assert!(self.tasks.try_join_next().is_none(), "a voter or an observer has failed");
+            assert!(self.tasks.try_join_next().is_none(), "a voter, an observer, or a reader has failed");
             self.tasks.shutdown().await;
 
             for member in self.voters.iter() {
                 member.close().await.expect("the node closes");
             }
         });
+    }
+
+    async fn settle(&self) {
+        self.voters.settle().await;
+        self.wait_for_readers().await;
+    }
+
+    /// Waits until each reader has seen the last commit. Returns the number of changes that each has seen so far.
+    async fn wait_for_readers(&self) -> Vec<usize> {
+        let (end, mut changes) = (self.voters.high_watermark(), Vec::new());
+        for reader in &self.readers {
+            changes.push(reader.wait_for(end).await);
+        }
+        changes
     }
 }
 
@@ -215,8 +240,12 @@ impl Voters {
         }
     }
 
+    fn high_watermark(&self) -> Offset {
+        self.iter().map(|member| member.ends().high_watermark).max().expect("a voter")
+    }
+
     async fn settle(&self) {
-        let end = self.iter().map(|member| member.ends().high_watermark).max().expect("a voter");
+        let end = self.high_watermark();
         for loader in self.iter().map(Member::loader) {
             loader.wait_for(end).await.expect("the loader runs");
             loader.finish_snapshots().await;

@@ -1,4 +1,4 @@
-//! What is measured, written as `VOTERSxOBSERVERSxPARTITIONSxTASKSxRECORDS[,mixed][,look]`.
+//! What is measured, written as `VOTERSxOBSERVERSxPARTITIONSxTASKSxRECORDS[,mixed][,look][,reader]`.
 //!
 //! Each task sets the leaders of random partitions, and waits for its commit. An observer fetches, stores
 //! nothing, and pauses for 1 ms.
@@ -6,6 +6,7 @@
 //! - `,mixed`: the cluster has topics of many sizes, configs, and ACLs. Of 20 records, 7 set a config, or
 //!   create or remove a topic, its partition, or an ACL.
 //! - `,look`: a task reads a partition in `Leadership::image` before each append.
+//! - `,reader`: each voter runs [the loop of a broker](super::Reader), as a task beside the clients.
 //!
 //! Each row runs once for each [`Way`](super::Way). With `default`, the log lanes have threads. With
 //! `tokio-uring`, they are tasks.
@@ -13,13 +14,17 @@
 use super::Mix;
 use std::fmt;
 
-const DEFAULTS: [&str; 10] = [
+const DEFAULTS: [&str; 14] = [
     "1x0x10000x1x1",
+    "1x0x10000x1x1,reader",
     "1x0x1000000x64x1",
     "1x0x1000000x64x1,look",
     "1x0x1000000x8x1000",
+    "1x0x1000000x8x1000,reader",
     "3x0x10000x1x1",
+    "3x0x10000x1x1,reader",
     "3x0x100000x64x1",
+    "3x0x100000x64x1,reader",
     "3x500x10000x8x1",
     "1x0x1000000x64x1,mixed",
     "1x0x1000000x8x1000,mixed",
@@ -27,7 +32,7 @@ const DEFAULTS: [&str; 10] = [
 ];
 
 /// A quorum, its cluster, and its clients.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Row {
     /// Nodes with a log and a loader.
     pub voters: usize,
@@ -43,6 +48,8 @@ pub struct Row {
     pub mix: Mix,
     /// Whether a client reads a partition in `Leadership::image` before each append, as a controller would.
     pub looks: bool,
+    /// Whether each voter runs the loop of a broker.
+    pub has_reader: bool,
 }
 
 impl Row {
@@ -55,15 +62,22 @@ impl Row {
             return None;
         };
 
-        let mut row = Row { voters, observers, partitions, tasks, records, mix: Mix::Plain, looks: false };
+        let (mix, looks, has_reader) = (Mix::Plain, false, false);
+        let mut row = Row { voters, observers, partitions, tasks, records, mix, looks, has_reader };
         for word in words {
             match word {
                 "mixed" => row.mix = Mix::Mixed,
                 "look" => row.looks = true,
+                "reader" => row.has_reader = true,
                 _ => return None,
             }
         }
         (observers == 0 || voters > 1).then_some(row)
+    }
+
+    /// The same row without `,reader`.
+    pub fn without_reader(self) -> Row {
+        Row { has_reader: false, ..self }
     }
 
     /// The rows of a complete run.
@@ -77,6 +91,7 @@ impl fmt::Display for Row {
         let Row { voters, observers, partitions, tasks, records, .. } = self;
         let mixed = if self.mix == Mix::Mixed { ",mixed" } else { "" };
         let look = if self.looks { ",look" } else { "" };
-        write!(f, "{voters}x{observers}x{partitions}x{tasks}x{records}{mixed}{look}")
+        let reader = if self.has_reader { ",reader" } else { "" };
+        write!(f, "{voters}x{observers}x{partitions}x{tasks}x{records}{mixed}{look}{reader}")
     }
 }

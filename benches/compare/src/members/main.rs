@@ -5,6 +5,7 @@
 //! members --page                                      its rows of docs/performance.md, which it updates
 //! members --missing                                   those of them that have no valid figure
 //! members --seconds 10 3x0x100000x64x1,mixed,look     one row, with longer turns
+//! members 3x0x10000x1x1 3x0x10000x1x1,reader          two rows beside the same turns of raft-rs
 //! ```
 //!
 //! It prints each turn, with the number of snapshots of all voters together. `README.md` says how the sides
@@ -27,14 +28,15 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 const USAGE: &str =
-    "usage: members [--seconds N] [VOTERSxOBSERVERSxPARTITIONSxTASKSxRECORDS[,mixed][,look]]...
+    "usage: members [--seconds N] [VOTERSxOBSERVERSxPARTITIONSxTASKSxRECORDS[,mixed][,look][,reader]]...
    or: members [--seconds N] --page | --missing
 Observers need at least two voters.";
 
 /// `Cargo.toml` asks for exactly this version.
 const PEER: &str = "raft-rs 0.7.0";
+/// These are compared without and with `,reader`.
 const PEER_ROWS: [&str; 4] = ["1x0x10000x1x1", "3x0x10000x1x1", "3x0x100000x64x1", "1x0x1000000x8x1000"];
-/// Each of the three sides starts one round.
+/// Another side starts each round.
 const ROUNDS: usize = 3;
 const TURN_TIME: Duration = Duration::from_secs(5);
 
@@ -58,12 +60,15 @@ fn main() -> ExitCode {
     }
 
     let mut figures = Vec::new();
-    for row in rows {
-        println!("\n{row}");
-        if PEER_ROWS.contains(&row.to_string().as_str()) {
-            figures.extend(in_new_dir(base, |dir| compare(dir, row, &ways, length)));
+    for rows in rows.chunk_by(|one, next| one.without_reader() == next.without_reader()) {
+        let bare_row = rows[0].without_reader();
+        let sides = Vec::from_iter(rows.iter().flat_map(|&row| ways.iter().map(move |&way| (row, way))));
+
+        println!("\n{bare_row}");
+        if PEER_ROWS.contains(&bare_row.to_string().as_str()) {
+            figures.extend(in_new_dir(base, |dir| compare(dir, bare_row, &sides, length)));
         } else {
-            for &way in &ways {
+            for (row, way) in sides {
                 our_turn(base, row, way, length);
             }
         }
@@ -94,15 +99,15 @@ fn parse(mut words: impl Iterator<Item = String>) -> Option<Options> {
     options.page.is_none().then_some(options)
 }
 
-/// Returns a figure for each way, or none if the speed of the disk has changed.
-fn compare(base: &Path, row: Row, ways: &[Way], length: Length) -> Vec<Figure> {
-    let ours = |way: &Way| our_turn(base, row, *way, length);
-    let theirs = || their_turn(base, row, length);
-    let (results, moved) = Guard::new(base).watch(|| pairs::rotate(ROUNDS, ways, ours, theirs));
+/// Returns a figure for each of our sides, or none if the speed of the disk has changed.
+fn compare(base: &Path, their_row: Row, sides: &[(Row, Way)], length: Length) -> Vec<Figure> {
+    let ours = |&(row, way): &(Row, Way)| our_turn(base, row, way, length);
+    let theirs = || their_turn(base, their_row, length);
+    let (results, moved) = Guard::new(base).watch(|| pairs::rotate(ROUNDS, sides, ours, theirs));
 
     let mut figures = Vec::new();
-    for (way, pairs) in ways.iter().zip(&results) {
-        let figure = Figure::of_pairs(&name(row, *way), PEER, row.records as f64, pairs);
+    for (&(row, way), pairs) in sides.iter().zip(&results) {
+        let figure = Figure::of_pairs(&name(row, way), PEER, row.records as f64, pairs);
         println!("{}: {:.2} times as fast as {PEER}", figure.name, figure.ratio);
         figures.push(figure);
     }
@@ -120,7 +125,8 @@ fn our_turn(base: &Path, row: Row, way: Way, length: Length) -> Spent {
         let turn = quorum.turn(length);
         quorum.close();
 
-        println!("  {:<14} {turn}", way.name());
+        let reader = if row.has_reader { ", reader" } else { "" };
+        println!("  {:<19} {turn}", format!("{}{reader}", way.name()));
         turn.each()
     })
 }
@@ -130,7 +136,7 @@ fn their_turn(base: &Path, row: Row, length: Length) -> Spent {
     let ways = [("raft-rs", Writes::InNode), ("raft-rs, async", Writes::OnThread)];
     let [first, second] = ways.map(|(name, writes)| {
         let turn = in_new_dir(base, |dir| raft_quorum::turn(dir, row, writes, length));
-        println!("  {name:<14} {turn}");
+        println!("  {name:<19} {turn}");
         turn.each()
     });
     std::cmp::min_by_key(first, second, |spent| spent.wall)
