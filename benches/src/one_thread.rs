@@ -3,7 +3,7 @@
 //! Each run does the same steps in the same order. So instructions and allocations can be counted, also those of the
 //! lanes. The order and the clock come from a simulated machine, the files from the portable back end.
 
-use crate::quorum::format_voter;
+use crate::quorum::{Reader, format_voter};
 use crate::runtime::Runtime;
 use kraftlog::quorum::{Leadership, Member};
 use kraftlog::{Epoch, LogConfig, MetadataDir, MetadataLog, NodeId};
@@ -74,6 +74,25 @@ impl OnlyVoter {
             }
             let end = self.member.ends().high_watermark;
             self.member.loader().wait_for(end).await.expect("the loader runs");
+        });
+    }
+
+    /// The loop of a broker, after its first image.
+    pub fn reader(&self) -> Reader {
+        self.machine.block_on(Reader::start(&self.member))
+    }
+
+    /// Makes one append, and then runs the reader until it has seen that.
+    pub fn commit_and_read<'a>(
+        &self,
+        reader: &mut Reader,
+        records: impl IntoIterator<Item = MetadataRecord<'a>>,
+    ) {
+        let commit = self.leadership.append(records).expect("the leader takes the records");
+
+        self.machine.block_on(async {
+            commit.committed().await.expect("the leader stays");
+            reader.read_until(self.member.ends().high_watermark).await;
         });
     }
 

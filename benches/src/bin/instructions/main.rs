@@ -13,9 +13,9 @@
 //! On a machine that is not x86-64 with AVX2, the check is reported as not run. Another version of Rust or of
 //! the C library (its `memcpy`) may give other counts.
 //!
-//! The counts named *commit and load* are for an only voter with 10,000 partitions. The program also fails if
-//! a record of any type needs more than four times as many instructions beside 100,000 of its kind as beside
-//! 1,000.
+//! The counts named *commit and load* are for an only voter with 10,000 partitions. In *commit and read*, it
+//! also runs the loop of a broker. The program also fails if a record of any type needs more than four times as
+//! many instructions beside 100,000 of its kind as beside 1,000.
 
 mod baseline;
 mod callgrind;

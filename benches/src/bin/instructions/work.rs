@@ -2,7 +2,7 @@
 //! [`counted`](crate::counting::counted).
 
 use crate::counting::{count, nothing};
-use crate::leader::{BATCH, EACH, TOGETHER, commit_and_load, each_type_beside};
+use crate::leader::{BATCH, EACH, TOGETHER, commit_and_load, commit_and_read, each_type_beside};
 use kraftlog::{MetadataLog, Ticket};
 use kraftlog_benches::input::{Records, TIMESTAMP, batch_of};
 use kraftlog_benches::one_thread::{EPOCH, open_log};
@@ -27,7 +27,7 @@ const APPENDS: usize = 100;
 pub(crate) type Work = fn();
 
 /// What is counted, with the name in reports and in the baseline.
-pub(crate) const WORKS: [(&str, Work); 14] = [
+pub(crate) const WORKS: [(&str, Work); 16] = [
     ("decode the records of a snapshot batch", decode),
     ("iterate over the records of a batch", iterate),
     ("check the records of a batch", check),
@@ -42,6 +42,8 @@ pub(crate) const WORKS: [(&str, Work); 14] = [
     ("commit and load a batch of 1000 changes", || commit_and_load(Mix::Plain, BATCH)),
     ("commit and load 100 mixed records one after the other", || commit_and_load(Mix::Mixed, EACH)),
     ("commit and load a batch of 1000 mixed records", || commit_and_load(Mix::Mixed, BATCH)),
+    ("commit and read 100 changes one after the other", || commit_and_read(EACH)),
+    ("commit and read a batch of 1000 changes", || commit_and_read(BATCH)),
 ];
 
 /// These are compared with each other, record by record.
