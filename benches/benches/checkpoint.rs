@@ -1,9 +1,10 @@
 //! Writes, verifies, and loads a snapshot, and compares this with bare writes and reads of the same size. Loads, writes, and
-//! changes a metadata image.
+//! changes a metadata image. Restarts a `Member` from its snapshot.
 
-use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
+use criterion::{BatchSize, Criterion, SamplingMode, Throughput, criterion_group, criterion_main};
 use kraftlog_benches::input::{self, Records};
 use kraftlog_benches::place;
+use kraftlog_benches::quorum::{Restart, Way};
 use kraftlog_benches::subject::{self, BACKENDS, Subject, refusal};
 use kraftlog_benches::{bare, cluster};
 use kraftlog_io::BackendChoice;
@@ -90,5 +91,26 @@ fn image(criterion: &mut Criterion) {
     group.finish();
 }
 
-criterion_group!(benches, checkpoint, image);
+/// The same cluster as in [`image`].
+fn restart(criterion: &mut Criterion) {
+    let base = place::fresh(env!("CARGO_TARGET_TMPDIR"));
+    let mut group = criterion.benchmark_group("restart");
+    group.sampling_mode(SamplingMode::Flat).sample_size(10);
+    group.warm_up_time(Duration::from_millis(200)).measurement_time(Duration::from_secs(5));
+    group.throughput(Throughput::Elements(IMAGE_PARTITIONS as u64));
+
+    for way in Way::available() {
+        place::in_new_dir(base.path(), |dir| {
+            let mut restart = None;
+            group.bench_function(way.name(), |bencher| {
+                let restart =
+                    restart.get_or_insert_with(|| Restart::prepare(dir, IMAGE_PARTITIONS as usize, way));
+                bencher.iter_custom(|count| (0..count).map(|_| restart.measure().wall).sum());
+            });
+        });
+    }
+    group.finish();
+}
+
+criterion_group!(benches, checkpoint, image, restart);
 criterion_main!(benches);

@@ -1,9 +1,13 @@
 //! `Leadership::append` until each voter has loaded the records. One iteration is one append of each task.
+//!
+//! In `member fence`, one iteration fences a broker.
 
 use criterion::{Criterion, SamplingMode, Throughput, criterion_group, criterion_main};
-use kraftlog_benches::quorum::{Length, Quorum, Row, Way};
+use kraftlog_benches::quorum::{Fencing, Length, Quorum, Row, Way};
 use kraftlog_benches::{machine, place};
 use std::time::Duration;
+
+const FENCE_PARTITIONS: usize = 1_000_000;
 
 fn appends(criterion: &mut Criterion) {
     let base = place::fresh(env!("CARGO_TARGET_TMPDIR"));
@@ -40,5 +44,27 @@ fn appends(criterion: &mut Criterion) {
     }
 }
 
-criterion_group!(benches, appends);
+fn fence(criterion: &mut Criterion) {
+    let base = place::fresh(env!("CARGO_TARGET_TMPDIR"));
+    let mut group = criterion.benchmark_group("member fence");
+    group.sampling_mode(SamplingMode::Flat).sample_size(10);
+    group.warm_up_time(Duration::from_secs(1)).measurement_time(Duration::from_secs(10));
+
+    for way in Way::available() {
+        place::in_new_dir(base.path(), |dir| {
+            let mut fencing = None;
+            group.bench_function(way.name(), |bencher| {
+                let fencing = fencing.get_or_insert_with(|| Fencing::start(dir, FENCE_PARTITIONS, way));
+                bencher.iter_custom(|count| (0..count).map(|_| fencing.measure().0.wall).sum());
+            });
+
+            if let Some(fencing) = fencing {
+                fencing.close();
+            }
+        });
+    }
+    group.finish();
+}
+
+criterion_group!(benches, appends, fence);
 criterion_main!(benches);

@@ -27,6 +27,14 @@ struct Cluster {
     names: Vec<String>,
 }
 
+/// What a broker that fails or returns changes in one of its partitions.
+pub(crate) struct Change {
+    /// The changes of one group follow each other in a log.
+    group: i32,
+    isr: Option<ArrayBuf<i32>>,
+    leader: Option<i32>,
+}
+
 /// The records of a snapshot with this many partitions, piece by piece.
 pub fn mixed(partitions: i32) -> impl Iterator<Item = Records> {
     let mut cluster = Cluster { random: Random::new(1), directories: Vec::new(), names: Vec::new() };
@@ -85,12 +93,9 @@ pub fn failing_brokers(image: &Image, changes: usize) -> Vec<u8> {
             let mut records = Vec::new();
             for topic in replayer.image().topics().iter_by_name() {
                 for partition in topic.partitions().filter(|partition| partition.replicas.contains(broker)) {
-                    let record = PartitionChangeRecord {
-                        topic_id: topic.id(),
-                        partition_id: partition.id,
-                        ..Default::default()
-                    };
-                    records.extend(step(broker, &partition, record));
+                    if let Some(change) = step(broker, &partition) {
+                        records.push((change.group, encoded(change.record(topic.id(), partition.id))));
+                    }
                 }
             }
             records.sort_by_key(|(group, _)| *group);
@@ -115,27 +120,24 @@ pub fn failing_brokers(image: &Image, changes: usize) -> Vec<u8> {
     log
 }
 
-/// The group of a change, and its record.
-type Change = Option<(i32, Vec<u8>)>;
-
-fn fence(broker: i32, partition: &Partition<'_>, record: PartitionChangeRecord<'_>) -> Change {
+/// Removes the broker from the in-sync replicas, and moves the leader away from it.
+pub(crate) fn fence(broker: i32, partition: &Partition<'_>) -> Option<Change> {
     let isr = list(partition.isr.iter().filter(|id| *id != broker));
-    let leader = if partition.leader == broker { isr.array().get(0).unwrap_or(-1) } else { record.leader };
-    partition
-        .isr
-        .contains(broker)
-        .then(|| (0, encoded(PartitionChangeRecord { isr: Some(isr.array()), leader, ..record })))
+    let leader = (partition.leader == broker).then(|| isr.array().get(0).unwrap_or(-1));
+    partition.isr.contains(broker).then_some(Change { group: 0, isr: Some(isr), leader })
 }
 
-fn join(broker: i32, partition: &Partition<'_>, record: PartitionChangeRecord<'_>) -> Change {
+/// Adds the fenced broker to the in-sync replicas.
+pub(crate) fn join(broker: i32, partition: &Partition<'_>) -> Option<Change> {
     let isr = list(partition.isr.iter().chain([broker]));
-    let leader = if partition.leader == -1 { broker } else { record.leader };
-    Some((partition.leader, encoded(PartitionChangeRecord { isr: Some(isr.array()), leader, ..record })))
+    let leader = (partition.leader == -1).then_some(broker);
+    Some(Change { group: partition.leader, isr: Some(isr), leader })
 }
 
-fn prefer(broker: i32, partition: &Partition<'_>, record: PartitionChangeRecord<'_>) -> Change {
-    (partition.replicas.get(0) == Some(broker) && partition.leader != broker)
-        .then(|| (0, encoded(PartitionChangeRecord { leader: broker, ..record })))
+/// Makes the broker the leader if it is the first replica.
+pub(crate) fn prefer(broker: i32, partition: &Partition<'_>) -> Option<Change> {
+    let is_due = partition.replicas.get(0) == Some(broker) && partition.leader != broker;
+    is_due.then_some(Change { group: 0, isr: None, leader: Some(broker) })
 }
 
 fn encoded(record: PartitionChangeRecord<'_>) -> Vec<u8> {
@@ -146,6 +148,14 @@ fn encoded(record: PartitionChangeRecord<'_>) -> Vec<u8> {
 
 fn list<T: Element<'static, At<'static> = T>>(items: impl IntoIterator<Item = T>) -> ArrayBuf<T> {
     ArrayBuf::of(items).expect("a short list")
+}
+
+impl Change {
+    pub(crate) fn record(&self, topic_id: Uuid, partition_id: i32) -> PartitionChangeRecord<'_> {
+        let unchanged = PartitionChangeRecord { topic_id, partition_id, ..Default::default() };
+        let (isr, leader) = (self.isr.as_ref().map(ArrayBuf::array), self.leader.unwrap_or(unchanged.leader));
+        PartitionChangeRecord { isr, leader, ..unchanged }
+    }
 }
 
 impl Cluster {

@@ -129,7 +129,8 @@ pub fn quantile(mut values: Vec<f64>, percent: usize) -> f64 {
     values.get(values.len() * percent / 100).copied().unwrap_or_default()
 }
 
-fn medians(turns: &[Spent]) -> Spent {
+/// The median of each time.
+pub fn medians(turns: &[Spent]) -> Spent {
     let of = |times: Vec<Duration>| {
         Duration::from_secs_f64(median(times.iter().map(Duration::as_secs_f64).collect()))
     };

@@ -3,22 +3,26 @@
 //! All nodes and clients are tasks of the calling thread. A request is a call of `Member::answer`, without a
 //! network. Everything here panics on an error.
 
+mod fencing;
 mod load;
 mod observer;
 mod reader;
+mod restart;
 mod row;
 mod turn;
 
+pub use fencing::Fencing;
 pub use load::{Load, Mix};
 pub use reader::Reader;
+pub use restart::Restart;
 pub use row::Row;
 pub use turn::{Length, Turn};
 
 use crate::place::must;
 use crate::runtime::Runtime;
+use kraftlog::node::NodeConfigBuilder;
 use kraftlog::prelude::*;
 use kraftlog::quorum::{MemberBuilder, Peer};
-use kraftlog_io::LocalExecutor;
 use reader::Progress;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -75,18 +79,29 @@ impl Way {
             Way::TokioUring => "tokio-uring",
         }
     }
+
+    fn runtime(self) -> Runtime {
+        match self {
+            Way::Default => Runtime::tokio_with_timers(),
+            Way::TokioUring => Runtime::tokio_uring().expect("the way is available"),
+        }
+    }
+
+    /// Says where the log lane of this node runs. Call it outside of the runtime.
+    fn place_lane(self, node: MemberBuilder, runtime: &Runtime) -> MemberBuilder {
+        match self {
+            Way::Default => node,
+            Way::TokioUring => node.executor(runtime.executor()),
+        }
+    }
 }
 
 impl Quorum {
     /// Starts the nodes of `row` in the empty directory `dir`, and fills the cluster. Its readers have
     /// seen all of that.
     pub fn start(dir: &Path, row: Row, way: Way) -> Quorum {
-        let runtime = match way {
-            Way::Default => Runtime::tokio_with_timers(),
-            Way::TokioUring => Runtime::tokio_uring().expect("the way is available"),
-        };
-        let executor = (way == Way::TokioUring).then(|| runtime.executor());
-        let voters = Rc::new(runtime.block_on(Voters::start(dir, row.voters, executor)));
+        let runtime = way.runtime();
+        let voters = Rc::new(Voters::start(dir, row.voters, way, &runtime));
 
         let (mut tasks, mut readers) = (JoinSet::new(), Vec::new());
         let (leadership, load) = runtime.block_on(async {
@@ -164,14 +179,15 @@ impl Quorum {
 
     /// Closes the nodes. It panics if one of their tasks has failed, because the results are then wrong.
     pub fn close(mut self) {
-        self.runtime.block_on(async {
-            assert!(self.tasks.try_join_next().is_none(), "a voter, an observer, or a reader has failed");
-            self.tasks.shutdown().await;
+        self.end_tasks();
+        for member in self.voters.iter() {
+            self.block_on(member.close()).expect("the node closes");
+        }
+    }
 
-            for member in self.voters.iter() {
-                member.close().await.expect("the node closes");
-            }
-        });
+    fn end_tasks(&mut self) {
+        assert!(self.tasks.try_join_next().is_none(), "a voter, an observer, or a reader has failed");
+        self.runtime.block_on(self.tasks.shutdown());
     }
 
     async fn settle(&self) {
@@ -191,14 +207,21 @@ impl Quorum {
 
 /// Formats a directory in `dir` for one of the voters with the ids from 1 to `voters`.
 pub async fn format_voter(dir: &Path, id: NodeId, voters: usize) -> MemberBuilder {
+    format_node(must(config(dir, id, voters).build(), dir)).await
+}
+
+async fn format_node(config: NodeConfig) -> MemberBuilder {
+    let request = FormatRequest::new(config.clone(), "Jk01gj4RQRegVl2GLqYuTg");
+    must(format(&request).await, config.metadata_dir());
+    Member::builder(config)
+}
+
+fn config(dir: &Path, id: NodeId, voters: usize) -> NodeConfigBuilder {
     let mut config = NodeConfig::builder(id, dir.join(host(id)));
     for voter in ids(voters) {
         config = config.voter(voter, host(voter), PORT);
     }
-    let config = must(config.build(), dir);
-
-    must(format(&FormatRequest::new(config.clone(), "Jk01gj4RQRegVl2GLqYuTg")).await, dir);
-    Member::builder(config)
+    config
 }
 
 fn ids(voters: usize) -> impl Iterator<Item = NodeId> {
@@ -206,18 +229,16 @@ fn ids(voters: usize) -> impl Iterator<Item = NodeId> {
 }
 
 fn host(id: NodeId) -> String {
-    format!("voter-{id}")
+    format!("node-{id}")
 }
 
 impl Voters {
-    async fn start(dir: &Path, count: usize, executor: Option<LocalExecutor>) -> Voters {
+    fn start(dir: &Path, count: usize, way: Way, runtime: &Runtime) -> Voters {
         let mut voters = Voters::default();
         for id in ids(count) {
-            let mut builder = format_voter(dir, id, count).await;
-            if let Some(executor) = &executor {
-                builder = builder.executor(executor.clone());
-            }
-            voters.by_address.insert(format!("{}:{PORT}", host(id)), must(builder.start().await, dir));
+            let builder = way.place_lane(runtime.block_on(format_voter(dir, id, count)), runtime);
+            let member = must(runtime.block_on(builder.start()), dir);
+            voters.by_address.insert(format!("{}:{PORT}", host(id)), member);
         }
         voters
     }

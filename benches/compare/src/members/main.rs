@@ -1,22 +1,27 @@
 //! Measures `Leadership::append` in a quorum of `Member`s, and compares some rows with raft-rs.
 //!
 //! ```text
-//! members                                             all rows
+//! members                                             all rows and events
 //! members --page                                      its rows of docs/performance.md, which it updates
 //! members --missing                                   those of them that have no valid figure
 //! members --seconds 10 3x0x100000x64x1,mixed,look     one row, with longer turns
 //! members 3x0x10000x1x1 3x0x10000x1x1,reader          two rows beside the same turns of raft-rs
+//! members fence restart                               the two events, with a million partitions
+//! members fence=100000                                one of them, with fewer
 //! ```
 //!
 //! It prints each turn, with the number of snapshots of all voters together. `README.md` says how the sides
-//! differ, and `benches/src/quorum/row.rs` explains the name of a row.
+//! differ, and `benches/src/quorum/row.rs` explains the name of a row. `fencing.rs` and `restart.rs`
+//! beside it explain the events.
 #![forbid(unsafe_code)]
 
+mod event;
 mod raft_network;
 mod raft_node;
 mod raft_quorum;
 mod raft_writer;
 
+use event::Event;
 use kraftlog_benches::guard::{Guard, MOVED};
 use kraftlog_benches::page::{Figure, Selection};
 use kraftlog_benches::place::{self, in_new_dir};
@@ -29,6 +34,7 @@ use std::time::Duration;
 
 const USAGE: &str =
     "usage: members [--seconds N] [VOTERSxOBSERVERSxPARTITIONSxTASKSxRECORDS[,mixed][,look][,reader]]...
+   or: members fence[=PARTITIONS] | restart[=PARTITIONS]...
    or: members [--seconds N] --page | --missing
 Observers need at least two voters.";
 
@@ -43,11 +49,12 @@ const TURN_TIME: Duration = Duration::from_secs(5);
 struct Options {
     length: Length,
     rows: Vec<Row>,
+    events: Vec<Event>,
     page: Option<Selection>,
 }
 
 fn main() -> ExitCode {
-    let Some(Options { length, mut rows, page }) = parse(std::env::args().skip(1)) else {
+    let Some(Options { length, mut rows, events, page }) = parse(std::env::args().skip(1)) else {
         eprintln!("{USAGE}");
         return ExitCode::from(2);
     };
@@ -74,6 +81,10 @@ fn main() -> ExitCode {
         }
     }
 
+    for event in events {
+        event.run(base, &ways);
+    }
+
     if let Some(page) = page {
         page.publish(&figures);
     }
@@ -81,7 +92,8 @@ fn main() -> ExitCode {
 }
 
 fn parse(mut words: impl Iterator<Item = String>) -> Option<Options> {
-    let mut options = Options { length: Length::Time(TURN_TIME), rows: Vec::new(), page: None };
+    let mut options =
+        Options { length: Length::Time(TURN_TIME), rows: Vec::new(), events: Vec::new(), page: None };
     while let Some(word) = words.next() {
         match word.as_str() {
             "--seconds" => {
@@ -89,12 +101,17 @@ fn parse(mut words: impl Iterator<Item = String>) -> Option<Options> {
                 options.length = Length::Time(Duration::try_from_secs_f64(seconds).ok()?);
             }
             "--page" | "--missing" => options.page = Some(Selection::new("members", word == "--missing")),
-            row => options.rows.push(Row::parse(row)?),
+            word => match Event::parse(word) {
+                Some(event) => options.events.push(event),
+                None => options.rows.push(Row::parse(word)?),
+            },
         }
     }
 
-    if options.rows.is_empty() {
-        return Some(Options { rows: Row::defaults(), ..options });
+    if options.rows.is_empty() && options.events.is_empty() {
+        // The page has no events.
+        let events = if options.page.is_none() { Event::DEFAULTS.to_vec() } else { Vec::new() };
+        return Some(Options { rows: Row::defaults(), events, ..options });
     }
     options.page.is_none().then_some(options)
 }
