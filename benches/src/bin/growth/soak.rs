@@ -1,5 +1,5 @@
-//! Three voters under full load for a long time. The leader must stay. Memory, disk space, and the lag of
-//! the loaders must become level.
+//! Three voters with readers under full load for a long time. The leader must stay. Memory, disk space, and
+//! the lag of the loaders must become level.
 //!
 //! A value is level if its peak in the second half is at most a quarter above that in the first half, plus an
 //! allowance. Steady growth doubles the peak.
@@ -7,11 +7,15 @@
 //! The run also fails if an append fails, or if a voter has not removed a segment of 1 GiB. That takes some
 //! minutes on an idle machine, so a short or disturbed run fails although its space is bounded.
 //! `.ci/long full-load` runs it for ten minutes.
+//!
+//! It also prints the lag of the leader's loader as a time, without a limit. Up to ten times a second, a probe
+//! waits for an image with all that is committed. That includes the end of an open transaction.
 
 use kraftlog::LogConfig;
 use kraftlog::prelude::*;
+use kraftlog_benches::clock::{self, shown};
 use kraftlog_benches::quorum::{Load, Quorum, Row, Way};
-use kraftlog_benches::{clock, machine, place, process};
+use kraftlog_benches::{machine, place, process};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::ExitCode;
@@ -21,10 +25,11 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 /// The quorum, and the clients with small appends.
-const ROW: &str = "3x0x100000x64x1,mixed";
+const ROW: &str = "3x0x100000x64x1,mixed,reader";
 /// The records in an append of each other client. The last one needs a transaction.
 const LARGE_APPENDS: [usize; 5] = [100, 1_000, 1_000, 1_000, 12_000];
 const SAMPLE_SECONDS: u64 = 5;
+const PROBE_PERIOD: Duration = Duration::from_millis(100);
 const MEMORY_ALLOWANCE_MIB: u64 = 16;
 /// About ten seconds of the load. The loaders share the processors with the clients and the snapshots.
 const LAG_ALLOWANCE_RECORDS: u64 = 1_000_000;
@@ -54,13 +59,21 @@ async fn soak(quorum: &Quorum, row: Row, dir: &Path, seconds: u64) -> Result<(),
         clients.spawn_local(append(quorum.leadership(), quorum.load(), records));
     }
 
+    let leader = quorum.members().find(|member| member.leadership().is_some()).ok_or("no voter leads")?;
     let (start, snapshots_before) = (clock::now(), quorum.snapshots());
     let (mut memory, mut disk, mut lags) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut probes, mut lag_times) = (JoinSet::new(), Vec::new());
     println!("seconds  records/s  memory, MiB  disk, MiB  follower lag  loader lag  snapshots");
 
     for _ in 0..seconds / SAMPLE_SECONDS {
         let (from, committed_before) = (clock::now(), committed(quorum));
-        sleep(Duration::from_secs(SAMPLE_SECONDS)).await;
+        while from.elapsed().as_secs() < SAMPLE_SECONDS {
+            probes.spawn_local(probe(leader.clone()));
+            sleep(PROBE_PERIOD).await;
+        }
+        while let Some(time) = probes.try_join_next() {
+            lag_times.push(time.expect("no probe panics"));
+        }
 
         let rate = (committed(quorum) - committed_before) as f64 / from.elapsed().as_secs_f64();
         let (memory_mib, disk_mib) = (process::memory() >> 20, disk_bytes(dir) >> 20);
@@ -82,6 +95,11 @@ async fn soak(quorum: &Quorum, row: Row, dir: &Path, seconds: u64) -> Result<(),
         }
     }
 
+    lag_times.extend(probes.join_all().await);
+    lag_times.sort();
+    let [median, peak] = [lag_times.len() / 2, lag_times.len() - 1].map(|at| shown(lag_times[at]));
+    println!("lag of the leader's loader: median {median}, peak {peak}, in {} probes", lag_times.len());
+
     // A log frees its space in whole segments.
     let segments_mib = row.voters as u64 * (LogConfig::default().segment_bytes_max >> 20);
     check_level("memory", "MiB", &memory, MEMORY_ALLOWANCE_MIB)
@@ -96,6 +114,13 @@ async fn append(leadership: Leadership, load: Rc<Load>, records: usize) -> Resul
         leadership.room().await?;
         leadership.append(load.records(records))?.committed().await?;
     }
+}
+
+/// The time until the loader has what is committed now.
+async fn probe(leader: Member) -> Duration {
+    let (from, end) = (clock::now(), leader.ends().high_watermark);
+    leader.loader().wait_for(end).await.expect("the loader runs");
+    from.elapsed()
 }
 
 fn committed(quorum: &Quorum) -> i64 {
