@@ -6,7 +6,7 @@ use crate::image::Image;
 use crate::map::Change;
 use crate::page::Page;
 use crate::partition::Partition;
-use crate::prefetch::prefetched;
+use crate::prefetch::{prefetched, touch_each_line};
 use crate::topics::Topic;
 
 /// What has changed for one broker. [`Image::changes_for_broker`] finds these.
@@ -28,12 +28,12 @@ impl Image {
     /// 28 to 116 ms in topics of one. These are medians of the thread's CPU time, in a release build on an AMD EPYC. The lower
     /// figures are for an image that was loaded from a snapshot, and the higher ones for one that was replayed.
     pub fn partitions_of(&self, broker: i32) -> impl Iterator<Item = (&Topic, Partition<'_>)> + Send {
-        let topics = prefetched(self.topics().iter(), |topic| topic.pages.touch());
-        let pages =
-            topics.flat_map(|topic| topic.pages.iter().map(move |(number, page)| (topic, *number, page)));
+        let topics = prefetched(self.topics().iter(), |topic| topic.touch());
+        let pages = topics.flat_map(|topic| topic.pages().map(move |(number, page)| (topic, number, page)));
 
-        prefetched(pages, |(.., page)| page.touch()).flat_map(move |(topic, number, page)| {
-            page.partitions_in(number, page.slots_of(broker)).map(move |partition| (topic, partition))
+        prefetched(pages, |(.., page)| touch_each_line(page.bytes)).flat_map(move |(topic, number, page)| {
+            page.partitions_in(number, page.slots_of(broker, u64::MAX))
+                .map(move |partition| (topic, partition))
         })
     }
 
@@ -52,46 +52,62 @@ impl Image {
         after: &'a Image,
         broker: i32,
     ) -> impl Iterator<Item = BrokerChange<'a>> + Send {
-        let lost =
-            different_pages(self, after).flat_map(move |DifferentPage { topic, number, page, other }| {
-                let slots = page.slots_of(broker) & !other.map_or(0, |now| now.slots_of(broker));
-                page.partitions_in(number, slots).map(move |partition| BrokerChange::Lost(topic, partition))
-            });
+        let (mut lost, mut changed) = (Vec::new(), Vec::new());
+        for both in self.topics().unshared(after.topics()) {
+            let mut compare = |topics: Change<&'a Topic>| {
+                for (number, pages) in topics.pages() {
+                    let unequal = pages.unequal_slots();
+                    let slots = pages.map(|page| page.slots_of(broker, unequal));
+                    let (had, has) = (slots.before.unwrap_or(0), slots.after.unwrap_or(0));
 
-        let changed =
-            different_pages(after, self).flat_map(move |DifferentPage { topic, number, page, other }| {
-                page.partitions_in(number, page.slots_of(broker))
-                    .filter(move |now| other.and_then(|earlier| earlier.get(now.id)) != Some(*now))
-                    .map(move |now| {
-                        if now.leader == broker {
-                            BrokerChange::Leads(topic, now)
-                        } else {
-                            BrokerChange::Follows(topic, now)
-                        }
-                    })
-            });
+                    lost.extend(Found::of(topics.before, number, pages, had & !has));
+                    changed.extend(Found::of(topics.after, number, pages, has));
+                }
+            };
 
+            if both.keeps_name() {
+                compare(both);
+            } else {
+                compare(Change { after: None, ..both });
+                compare(Change { before: None, ..both });
+            }
+        }
+
+        let lost = lost.into_iter().flat_map(|found| {
+            found.partitions_in(found.pages.before).map(move |old| BrokerChange::Lost(found.topic, old))
+        });
+        let changed = changed.into_iter().flat_map(move |found| {
+            let is_changed = move |now: &Partition<'_>| {
+                found.pages.before.and_then(|earlier| earlier.get(now.id)) != Some(*now)
+            };
+            found.partitions_in(found.pages.after).filter(is_changed).map(move |now| {
+                if now.leader == broker {
+                    BrokerChange::Leads(found.topic, now)
+                } else {
+                    BrokerChange::Follows(found.topic, now)
+                }
+            })
+        });
         lost.chain(changed)
     }
 }
 
-/// A page of one image, and what another image has in its place.
-struct DifferentPage<'a> {
+/// Some slots of a page that has changed.
+#[derive(Clone, Copy)]
+struct Found<'a> {
     topic: &'a Topic,
     number: i32,
-    page: &'a Page,
-    other: Option<&'a Page>,
+    pages: Change<Page<'a>>,
+    slots: u64,
 }
 
-/// The pages of `image` that are missing or different in `other`. Two topics are the same if they have the same id and name.
-fn different_pages<'a>(image: &'a Image, other: &'a Image) -> impl Iterator<Item = DifferentPage<'a>> + Send {
-    let both = Change { before: Some(&other.topics().by_id), after: Some(&image.topics().by_id) };
-    let topics = both.entries().filter_map(|(_, topics)| Some((topics.after?, topics.before)));
+impl<'a> Found<'a> {
+    /// `None` without a slot.
+    fn of(topic: Option<&'a Topic>, number: i32, pages: Change<Page<'a>>, slots: u64) -> Option<Found<'a>> {
+        topic.filter(|_| slots != 0).map(|topic| Found { topic, number, pages, slots })
+    }
 
-    topics.flat_map(|(topic, other)| {
-        let same = other.filter(|other| other.name() == topic.name());
-        Change { before: same, after: Some(topic) }.pages().filter_map(move |(number, pages)| {
-            Some(DifferentPage { topic, number: *number, page: pages.after?, other: pages.before })
-        })
-    })
+    fn partitions_in(self, page: Option<Page<'a>>) -> impl Iterator<Item = Partition<'a>> {
+        page.expect("the slots are from this page").partitions_in(self.number, self.slots)
+    }
 }

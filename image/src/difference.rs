@@ -7,6 +7,7 @@ use crate::nodes::{Broker, Controller};
 use crate::partition::Partition;
 use crate::security::{Acl, DelegationToken, ScramCredential, ScramUser};
 use crate::settings::{ConfigResource, ConfigValue, Quota, QuotaEntity};
+use crate::topic_difference::DifferentPartitions;
 use crate::topics::{Topic, Topics};
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::uuid::Uuid;
@@ -67,7 +68,7 @@ impl Image {
             boxed(both.and_then(Image::cluster_id).if_different().map(D::ClusterId)),
             boxed(both.map(Image::brokers).entries().map(|(id, change)| D::Broker(*id, change))),
             boxed(both.map(Image::controllers).entries().map(|(id, change)| D::Controller(*id, change))),
-            boxed(different_topics(self.topics(), after.topics()).flat_map(of_topic)),
+            boxed(of_topics(different_topics(self.topics(), after.topics()))),
             boxed(self.differences_after_topics(after)),
         ]
         .into_iter()
@@ -106,19 +107,19 @@ impl Image {
     }
 }
 
-/// The topics that differ, in the order of their ids. But if a name passes to a lower id, its old topic is removed just before that id.
+/// The topics that may differ, in the order of their ids. But if a name passes to a lower id, its old topic is removed just before that id.
 fn different_topics<'a>(before: &'a Topics, after: &'a Topics) -> impl Iterator<Item = Change<&'a Topic>> {
-    let both = Change { before: Some(&before.by_id), after: Some(&after.by_id) };
-    both.entries().flat_map(|(id, topic)| {
-        if topic.map(Topic::name).if_different().is_none() {
+    before.unshared(after).flat_map(|topic| {
+        if topic.keeps_name() {
             return [None, Some(topic)].into_iter().flatten();
         }
+        let id = topic.iter().next().expect("one image has the topic").id();
 
-        let replaced = topic.after.and_then(|new| before.by_name(new.name())).filter(|old| old.id() > *id);
+        let replaced = topic.after.and_then(|new| before.by_name(new.name())).filter(|old| old.id() > id);
         let early_removal = replaced.map(|old| Change { before: Some(old), after: None });
 
         let successor = topic.before.and_then(|old| after.by_name(old.name()));
-        let rest = if successor.is_some_and(|new| new.id() < *id) {
+        let rest = if successor.is_some_and(|new| new.id() < id) {
             // Its removal came before its successor.
             topic.after.map(|new| Change { before: None, after: Some(new) })
         } else {
@@ -129,10 +130,25 @@ fn different_topics<'a>(before: &'a Topics, after: &'a Topics) -> impl Iterator<
     })
 }
 
-fn of_topic(both: Change<&Topic>) -> impl Iterator<Item = Difference<'_>> {
-    let topic = both.after.or(both.before).expect("one image has the topic");
-    let itself = both.map(Topic::name).if_different().map(|_| Difference::Topic(topic.id(), both));
-    let partitions =
-        both.partitions().map(move |(id, change)| Difference::Partition(topic, id, Box::new(change)));
-    itself.into_iter().chain(partitions)
+/// Each topic that is new, removed, or renamed, and the partitions of each topic.
+fn of_topics<'a>(
+    mut topics: impl Iterator<Item = Change<&'a Topic>>,
+) -> impl Iterator<Item = Difference<'a>> {
+    let mut open = None::<(&Topic, DifferentPartitions<'_>)>;
+    std::iter::from_fn(move || {
+        loop {
+            if let Some((topic, partitions)) = &mut open
+                && let Some((id, change)) = partitions.next()
+            {
+                return Some(Difference::Partition(topic, id, change));
+            }
+
+            let both = topics.next()?;
+            let topic = both.after.or(both.before).expect("one image has the topic");
+            open = Some((topic, both.partitions()));
+            if !both.keeps_name() {
+                return Some(Difference::Topic(topic.id(), both));
+            }
+        }
+    })
 }

@@ -14,11 +14,10 @@ use crate::nodes::{Broker, Controller};
 use crate::security::{Acl, DelegationToken, ScramCredential, ScramUser};
 use crate::settings::{ConfigResource, ConfigValue, Quota, QuotaEntity};
 use crate::topic_editor::TopicEditor;
-use crate::topics::{Pages, Topic};
+use crate::topics::Topic;
 use crate::waiting_changes::WaitingChanges;
 use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion};
 use kraftlog_codecs::metadata::{FeatureLevelRecord, MetadataRecord};
-use kraftlog_codecs::uuid::Uuid;
 use std::fmt;
 use std::sync::Arc;
 
@@ -84,7 +83,7 @@ impl Draft {
     pub(crate) fn add_topic(
         &mut self,
         offset: i64,
-        topic: Arc<Topic>,
+        topic: Topic,
         partitions: usize,
     ) -> Result<(), ReplayError> {
         match self.editor.check_new(&mut self.state.topics, &topic) {
@@ -95,19 +94,14 @@ impl Draft {
             }
             Err(conflict) => {
                 self.conflict(offset, conflict)?;
-                self.add_pages(offset, topic.id, &topic.pages)
+                self.add_pages(offset, &topic)
             }
         }
     }
 
-    /// The same as the records of these partitions, from `offset` on.
-    pub(crate) fn add_pages(
-        &mut self,
-        offset: i64,
-        topic_id: Uuid,
-        pages: &Pages,
-    ) -> Result<(), ReplayError> {
-        let added = self.editor.add_pages(&mut self.state.topics, topic_id, pages);
+    /// The same as the records of the partitions that `part` has of its topic, from `offset` on.
+    pub(crate) fn add_pages(&mut self, offset: i64, part: &Topic) -> Result<(), ReplayError> {
+        let added = self.editor.add_pages(&mut self.state.topics, part);
         added.or_else(|conflict| self.conflict(offset, conflict))
     }
 

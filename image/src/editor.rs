@@ -88,21 +88,24 @@ impl Editor {
     fn apply_one(
         &mut self,
         value: &[u8],
-        mut undo: Option<&mut Undo>,
+        undo: Option<&mut Undo>,
         rules: &mut dyn FnMut(&Image, &MetadataRecord<'_>) -> Result<(), String>,
     ) -> Result<(), Refused> {
-        let changed = with_change(value, |change| {
-            rules(&self.image, &(*change).into()).map_err(Refused::ByRules)?;
-            self.change(change, undo.as_deref_mut()).map_err(Refused::Conflict)
-        });
-        if let Some(changed) = changed {
-            return changed;
-        }
-
-        let decoded = MetadataRecord::decode(value);
-        let record = &decoded.as_ref().map_err(|cause| Refused::Conflict((*cause).into()))?.record;
+        let (short, decoded);
+        let record = if let Some(change) = PartitionChangeRecord::decode_isr_and_leader(value) {
+            short = MetadataRecord::PartitionChange(change);
+            &short
+        } else {
+            decoded = MetadataRecord::decode(value);
+            &decoded.as_ref().map_err(|cause| Refused::Conflict((*cause).into()))?.record
+        };
         rules(&self.image, record).map_err(Refused::ByRules)?;
 
+        if let MetadataRecord::PartitionChange(change) = record
+            && change.unknown_tags.is_empty()
+        {
+            return self.change(change, undo).map_err(Refused::Conflict);
+        }
         if let Some(missing) = Missing::of(record) {
             return Err(Refused::Incomplete(missing));
         }

@@ -13,7 +13,7 @@
 //!
 //! `page.rs` joins entries. `codecs/src/metadata/coded.rs` reads a list of codes as an array of a record.
 
-use crate::partition::Partition;
+use crate::partition::{LEADER_UNCHANGED, Partition, RECOVERY_UNCHANGED};
 use crate::replica_codes::ReplicaCodes;
 use kraftlog_codecs::cursor::{Put, Reader};
 use kraftlog_codecs::error::{DecodeError, EncodeError};
@@ -48,6 +48,12 @@ pub(crate) struct EntryPacker {
     /// This many more partitions get the plain form without a search. In a full table, a search that fails is slow, and the next ones
     /// usually fail, too.
     plain_left: u8,
+}
+
+/// The new parts of an entry that keeps its size.
+pub(crate) struct ShortChange {
+    head: [[u8; 2]; SHORT_HEAD],
+    isr: Option<Codes>,
 }
 
 /// The encoded ids of brokers.
@@ -100,29 +106,6 @@ impl EntryPacker {
             }
         }
         Some(())
-    }
-
-    /// Appends the changed entry if it has no flags, and the record names at most a leader and in-sync replicas. These are the changes
-    /// of a broker that fails or returns. They cannot make a partition invalid, and its codes stay.
-    #[inline(always)]
-    pub(crate) fn pack_changed(
-        &mut self,
-        entry: &[u8],
-        reader: &CodeReader,
-        record: &PartitionChangeRecord<'_>,
-        out: &mut Vec<u8>,
-    ) -> Option<()> {
-        let usual = record.isr_and_leader();
-        let partition =
-            unpack_short(record.partition_id, entry, reader).filter(|_| usual == *record)?.changed(&usual);
-        if partition.isr.len() > CODES_MAX {
-            return None;
-        }
-        let (mut rooms, mut codes) = ([None; 2], [[0; CODE_BYTES]; CODES_MAX]);
-        let [for_replicas, for_isr] = &mut rooms;
-        let replicas = encoded(partition.replicas, for_replicas);
-        codes[..replicas.len()].copy_from_slice(&entry.as_chunks().0[SHORT_HEAD..][..replicas.len()]);
-        self.put(&partition, (replicas, &codes), encoded(partition.isr, for_isr), out)
     }
 
     /// Appends the usual form without the rare fields.
@@ -201,6 +184,78 @@ pub(crate) fn unpack_short<'a>(id: i32, entry: &'a [u8], reader: &'a CodeReader)
         isr: reader.brokers(isr.get(..usize::from(*numbers) & CODES_MAX)?),
         ..Partition::default()
     })
+}
+
+/// The entry after the change, if it has no flags before and after it, and the record names at most a leader and in-sync replicas.
+/// These are the changes of a broker that fails or returns. They cannot make a partition invalid, and its replicas stay.
+#[inline(always)]
+pub(crate) fn change_short(
+    entry: &[u8],
+    reader: &CodeReader,
+    record: &PartitionChangeRecord<'_>,
+) -> Option<ShortChange> {
+    let ([[count @ ..WIDE, numbers], leader_epoch, partition_epoch], codes) =
+        entry.as_chunks().0.split_first_chunk()?
+    else {
+        return None;
+    };
+    let (replicas, room) = codes.split_at_checked(usize::from(*count))?;
+    if room.len() != replicas.len() || !is_isr_and_leader(record) {
+        return None;
+    }
+
+    let index_of = |broker| reader.brokers(replicas).iter().position(|replica| replica == broker);
+    let next = |epoch: [u8; 2]| Some(u16::from_be_bytes(epoch).checked_add(1)?.to_be_bytes());
+    let (leader, leader_epoch) = match record.leader {
+        LEADER_UNCHANGED => (usize::from(numbers >> 4), *leader_epoch),
+        -1 => (CODES_MAX, next(*leader_epoch)?),
+        leader => (index_of(leader)?, next(*leader_epoch)?),
+    };
+
+    let (mut in_sync, mut isr) = (usize::from(*numbers) & CODES_MAX, None);
+    if let Some(brokers) = record.isr {
+        in_sync = Some(brokers.len()).filter(|count| *count <= room.len())?;
+        for (code, broker) in isr.insert([[0; CODE_BYTES]; CODES_MAX]).iter_mut().zip(brokers) {
+            *code = replicas[index_of(broker)?];
+        }
+    }
+
+    let head = [[*count, (leader << 4 | in_sync) as u8], leader_epoch, next(*partition_epoch)?];
+    Some(ShortChange { head, isr })
+}
+
+#[inline(always)]
+fn is_isr_and_leader(record: &PartitionChangeRecord<'_>) -> bool {
+    matches!(
+        record,
+        PartitionChangeRecord {
+            topic_id: _,
+            partition_id: _,
+            isr: _,
+            leader: _,
+            replicas: None,
+            removing_replicas: None,
+            adding_replicas: None,
+            leader_recovery_state: RECOVERY_UNCHANGED,
+            directories: None,
+            eligible_leader_replicas: None,
+            last_known_elr: None,
+            unknown_tags: _,
+        }
+    )
+}
+
+impl ShortChange {
+    #[inline(always)]
+    pub(crate) fn write_to(&self, entry: &mut [u8]) {
+        let (head, codes) = entry.as_chunks_mut().0.split_at_mut(SHORT_HEAD);
+        head.copy_from_slice(&self.head);
+
+        if let Some(isr) = &self.isr {
+            let count = codes.len() / 2;
+            codes[count..].copy_from_slice(&isr[..count]);
+        }
+    }
 }
 
 /// True if the broker is a replica of the packed partition. Of the usual form, this reads only the replicas.

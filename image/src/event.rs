@@ -105,14 +105,13 @@ impl Image {
     /// topics, and then the rest.
     pub fn events(&self, after: &Image, mut visit: impl FnMut(Event<'_>)) {
         let both = Change { before: Some(self.topics()), after: Some(after.topics()) };
-        let topics = || both.map(|topics| &topics.by_id).entries().map(|(_, topic)| topic);
-        let has_other_name = |topic: Change<&Topic>| topic.map(Topic::name).if_different().is_some();
-        for topic in topics().filter(|topic| has_other_name(*topic)).filter_map(|topic| topic.before) {
+        let topics = || self.topics().unshared(after.topics());
+        for topic in topics().filter(|topic| !topic.keeps_name()).filter_map(|topic| topic.before) {
             visit(Event::TopicDeleted { topic, configs: self.state.configs_of(topic) });
         }
         for topic in topics() {
             topic.after.inspect(|now| {
-                of_topic(topic.before.filter(|_| !has_other_name(topic)), now, &after.state, &mut visit)
+                of_topic(topic.before.filter(|_| topic.keeps_name()), now, &after.state, &mut visit)
             });
         }
         for difference in self.differences(after) {
@@ -148,13 +147,13 @@ pub(crate) fn of_topic(
     }
     for (id, change) in (Change { before: Some(before), after: Some(now) }).partitions() {
         if change.before.is_some() || !has_grown {
-            visit(Event::Difference(Difference::Partition(now, id, Box::new(change))));
+            visit(Event::Difference(Difference::Partition(now, id, change)));
         }
     }
 }
 
 impl State {
     pub(crate) fn configs_of(&self, topic: &Topic) -> Option<&Settings<ConfigValue>> {
-        self.configs.get(&ConfigResource { resource_type: TOPIC, name: topic.name.clone() })
+        self.configs.get(&ConfigResource { resource_type: TOPIC, name: topic.shared_name().clone() })
     }
 }

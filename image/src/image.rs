@@ -137,6 +137,11 @@ impl Image {
     }
 }
 
+/// True if the image has a clone.
+pub fn is_shared(image: &Image) -> bool {
+    Arc::strong_count(&image.state) > 1
+}
+
 impl PartialEq for Image {
     fn eq(&self, other: &Image) -> bool {
         self.state == other.state

@@ -35,6 +35,7 @@ mod new_topics;
 mod nodes;
 mod pack;
 mod page;
+mod page_editor;
 mod partition;
 mod prefetch;
 mod records;
@@ -43,12 +44,18 @@ mod replica_codes;
 mod secrets;
 mod security;
 mod settings;
+mod stored_page;
+mod topic_difference;
 mod topic_editor;
 mod topics;
 mod tree;
 mod tree_difference;
 #[cfg(test)]
 mod tree_tests;
+mod trie;
+mod trie_difference;
+#[cfg(test)]
+mod trie_tests;
 mod undo;
 mod waiting_changes;
 mod write;
@@ -79,4 +86,5 @@ pub use write::{SnapshotRecords, WriteError};
 #[doc(hidden)]
 pub mod internal {
     pub use crate::editor::{Editor, Refused};
+    pub use crate::image::is_shared;
 }

@@ -95,7 +95,7 @@ impl SnapshotLoader {
         assert!(Arc::ptr_eq(&table, &self.table), "the batch was packed for another loader");
         let applied = parts.into_iter().try_for_each(|part| match part {
             Part::Topic { offset, topic, partitions } => self.draft.add_topic(offset, topic, partitions),
-            Part::Partitions { offset, topic_id, pages } => self.draft.add_pages(offset, topic_id, &pages),
+            Part::Partitions { offset, part } => self.draft.add_pages(offset, &part),
             Part::Settings(settings) => {
                 self.settings.append(*settings);
                 Ok(())

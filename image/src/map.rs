@@ -119,6 +119,11 @@ impl<T> Change<T> {
         Change { before: self.before.and_then(&convert), after: self.after.and_then(&convert) }
     }
 
+    /// The values that exist.
+    pub(crate) fn iter(self) -> impl Iterator<Item = T> {
+        self.before.into_iter().chain(self.after)
+    }
+
     pub(crate) fn if_different(self) -> Option<Change<T>>
     where
         T: PartialEq,

@@ -5,7 +5,7 @@
 
 use crate::name_order::name_order;
 use crate::prefetch::{prefetched, touch_bytes};
-use crate::topics::{Pages, Topic, Topics};
+use crate::topics::{Topic, Topics};
 use foldhash::HashSet;
 use kraftlog_codecs::uuid::Uuid;
 use std::hash::BuildHasher;
@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 #[derive(Clone, Default)]
 pub(crate) struct NewTopics {
-    topics: Vec<Arc<Topic>>,
+    topics: Vec<Topic>,
     /// Of all ids and names, also of refused topics.
     hashes: HashSet<u64>,
 }
@@ -26,17 +26,17 @@ impl NewTopics {
     /// Must come before `push`. False if a topic here may have this id or this name.
     pub(crate) fn claim(&mut self, topic: &Topic) -> bool {
         let hasher = self.hashes.hasher();
-        let hashes = [hasher.hash_one(topic.id), hasher.hash_one(topic.name())];
+        let hashes = [hasher.hash_one(topic.id()), hasher.hash_one(topic.name())];
         hashes.map(|hash| self.hashes.insert(hash)) == [true; 2]
     }
 
-    pub(crate) fn push(&mut self, topic: Arc<Topic>) {
+    pub(crate) fn push(&mut self, topic: Topic) {
         self.topics.push(topic);
     }
 
-    /// The pages of the newest topic, if it has this id. Partitions usually follow their topic.
-    pub(crate) fn last(&mut self, id: Uuid) -> Option<&mut Pages> {
-        self.topics.last_mut().filter(|last| last.id == id).map(|topic| &mut Arc::make_mut(topic).pages)
+    /// The newest topic, if it has this id. Partitions usually follow their topic.
+    pub(crate) fn last(&mut self, id: Uuid) -> Option<&mut Topic> {
+        self.topics.last_mut().filter(|last| last.id() == id)
     }
 
     pub(crate) fn move_to(&mut self, trees: &mut Topics) {
@@ -45,14 +45,14 @@ impl NewTopics {
         }
         let topics = std::mem::take(self).topics;
         let count = trees.len() + topics.len();
-        let by_name = name_order(topics.len(), |index| topics[index].name.as_bytes())
+        let by_name = name_order(topics.len(), |index| topics[index].name().as_bytes())
             .into_iter()
             .map(|index| &topics[index]);
         let by_name = prefetched(by_name, |topic| touch_bytes(topic.name()));
-        trees.ids.insert_sorted(topics.len(), by_name.map(|topic| (Arc::clone(&topic.name), topic.id)));
-        let mut by_id = Vec::from_iter(topics.into_iter().map(|topic| (topic.id, topic)));
-        by_id.sort_unstable_by_key(|(id, _)| *id);
-        trees.by_id.0.insert_sorted(by_id.len(), by_id.into_iter());
+        trees
+            .ids
+            .insert_sorted(topics.len(), by_name.map(|topic| (Arc::clone(topic.shared_name()), topic.id())));
+        trees.by_id.insert_all(topics);
         assert_eq!((trees.by_id.len(), trees.ids.len()), (count, count), "ids and names are unique");
     }
 }

@@ -6,10 +6,11 @@
 use crate::config_packer::ConfigPacker;
 use crate::error::ReplayError;
 use crate::new_settings::NewSettings;
-use crate::page::{PageEditor, SLOTS};
+use crate::page::SLOTS;
+use crate::page_editor::PageEditor;
 use crate::partition::Partition;
 use crate::security::Acl;
-use crate::topics::{Pages, Topic};
+use crate::topics::Topic;
 use kraftlog_codecs::batch::{Batch, Record};
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::error::DecodeError;
@@ -24,9 +25,8 @@ pub struct BatchPacker {
     page: PageEditor,
     /// The id of the topic and the number of the page in the editor.
     open_page: Option<(Uuid, i32)>,
-    /// The last one has the open page.
-    groups: Vec<Group>,
-    names: String,
+    /// It has the open page.
+    group: Option<Group>,
     configs: ConfigPacker,
     settings: NewSettings,
     parts: Vec<Part>,
@@ -52,14 +52,13 @@ pub(crate) enum Part {
     /// A new topic, and the partitions that follow it.
     Topic {
         offset: i64,
-        topic: Arc<Topic>,
+        topic: Topic,
         partitions: usize,
     },
-    /// Consecutive partitions of a topic.
+    /// Consecutive partitions of a topic, in a topic without a name.
     Partitions {
         offset: i64,
-        topic_id: Uuid,
-        pages: Box<Pages>,
+        part: Topic,
     },
     Settings(Box<NewSettings>),
     Record {
@@ -71,10 +70,9 @@ pub(crate) enum Part {
 /// Consecutive records of one topic.
 struct Group {
     offset: i64,
-    topic_id: Uuid,
-    /// Where the name is in `names`, if the first record creates the topic.
-    name: Option<Range<usize>>,
-    pages: Pages,
+    topic: Topic,
+    /// The first record creates the topic.
+    is_new: bool,
     partitions: usize,
 }
 
@@ -83,8 +81,7 @@ impl BatchPacker {
         BatchPacker {
             page: PageEditor::new(table),
             open_page: None,
-            groups: Vec::new(),
-            names: String::new(),
+            group: None,
             configs: ConfigPacker::default(),
             settings: NewSettings::default(),
             parts: Vec::new(),
@@ -165,20 +162,17 @@ impl BatchPacker {
 
     fn begin_page(&mut self, offset: i64, topic_id: Uuid, number: i32) {
         self.close_page();
-        if self.groups.last().is_none_or(|group| group.topic_id != topic_id) {
+        if self.group.as_ref().is_none_or(|group| group.topic.id() != topic_id) {
             self.begin_group(offset, topic_id, None);
         }
-        self.page.begin(self.groups.last().and_then(|group| group.pages.get(number)));
+        self.page.begin(self.group.as_ref().and_then(|group| group.topic.page(number)));
         self.open_page = Some((topic_id, number));
     }
 
     fn begin_group(&mut self, offset: i64, topic_id: Uuid, name: Option<&str>) {
-        self.close_page();
-        let name = name.map(|name| {
-            self.names.push_str(name);
-            self.names.len() - name.len()..self.names.len()
-        });
-        self.groups.push(Group { offset, topic_id, name, pages: Pages::default(), partitions: 0 });
+        self.close_group();
+        let topic = Topic::new(topic_id, name.unwrap_or_default(), &self.page);
+        self.group = Some(Group { offset, topic, is_new: name.is_some(), partitions: 0 });
     }
 
     #[cold]
@@ -190,31 +184,27 @@ impl BatchPacker {
     }
 
     fn close_page(&mut self) {
-        if let (Some((_, number)), Some(group)) = (self.open_page.take(), self.groups.last_mut())
+        if let (Some((_, number)), Some(group)) = (self.open_page.take(), &mut self.group)
             && let Some(page) = self.page.finish()
         {
-            group.partitions += group.pages.set(number, page);
+            group.partitions += group.topic.set_page(number, page);
         }
     }
 
-    /// The topics are allocated together, and not between their pages, so that the caches have room for more of them.
-    fn close_groups(&mut self) {
+    fn close_group(&mut self) {
         self.close_page();
-        self.parts.reserve(self.groups.len());
-        for Group { offset, topic_id, name, pages, partitions } in self.groups.drain(..) {
-            if let Some(name) = name {
-                let topic = Arc::new(Topic { id: topic_id, name: self.names[name].into(), pages });
-                self.parts.push(Part::Topic { offset, topic, partitions });
-            } else if partitions > 0 {
-                self.parts.push(Part::Partitions { offset, topic_id, pages: Box::new(pages) });
-            }
+        let Some(Group { offset, topic, is_new, partitions }) = self.group.take() else { return };
+
+        if is_new {
+            self.parts.push(Part::Topic { offset, topic, partitions });
+        } else if partitions > 0 {
+            self.parts.push(Part::Partitions { offset, part: topic });
         }
-        self.names.clear();
     }
 
     /// Settings and topics do not depend on each other, so only a record that is kept fixes their order.
     fn close_all(&mut self) {
-        self.close_groups();
+        self.close_group();
         self.configs.close(&mut self.settings);
         if self.settings.len() > 0 {
             self.parts.push(Part::Settings(Box::new(std::mem::take(&mut self.settings))));

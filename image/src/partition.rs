@@ -7,8 +7,8 @@ use kraftlog_codecs::uuid::Uuid;
 /// The most entries of a list of a partition. It limits what one small change record can make the image copy.
 pub const REPLICAS_MAX: usize = 4096;
 
-const LEADER_UNCHANGED: i32 = -2;
-const RECOVERY_UNCHANGED: i8 = -1;
+pub(crate) const LEADER_UNCHANGED: i32 = -2;
+pub(crate) const RECOVERY_UNCHANGED: i8 = -1;
 
 /// The state of a partition, borrowed from an image.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]

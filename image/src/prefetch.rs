@@ -32,3 +32,11 @@ pub(crate) fn touch_all<T>(items: impl IntoIterator<Item = T>, touch: impl Fn(T)
 pub(crate) fn touch_bytes(bytes: impl AsRef<[u8]>) -> usize {
     bytes.as_ref().first().zip(bytes.as_ref().last()).map_or(0, |(first, last)| usize::from(first ^ last))
 }
+
+/// Depends on each cache line.
+#[inline(always)]
+pub(crate) fn touch_each_line(bytes: &[u8]) -> usize {
+    const LINE_BYTES: usize = 64;
+    let (lines, _) = bytes.as_chunks::<LINE_BYTES>();
+    lines.iter().fold(touch_bytes(bytes), |all, line| all ^ usize::from(line[LINE_BYTES - 1]))
+}

@@ -4,9 +4,10 @@
 
 use crate::error::Conflict;
 use crate::new_topics::NewTopics;
-use crate::page::{Page, PageEditor, SLOTS};
+use crate::page::{Page, SLOTS};
+use crate::page_editor::PageEditor;
 use crate::partition::Partition;
-use crate::topics::{Pages, Topic, Topics};
+use crate::topics::{Topic, Topics};
 use kraftlog_codecs::metadata::{Array, PartitionChangeRecord, PartitionRecord, ReplicaTable};
 use kraftlog_codecs::uuid::Uuid;
 use std::sync::Arc;
@@ -19,33 +20,33 @@ pub(crate) struct TopicEditor {
     pub(crate) new: NewTopics,
 }
 
-/// The pages of a topic, if it exists.
-pub(crate) struct TopicChanges<'a>(Option<(&'a mut Pages, &'a mut PageEditor)>);
+/// A topic, if it exists.
+pub(crate) struct TopicChanges<'a>(Option<(&'a mut Topic, &'a mut PageEditor)>);
 
 impl TopicChanges<'_> {
     /// The record must be about this topic.
     pub(crate) fn change(&mut self, record: &PartitionChangeRecord<'_>) -> Result<(), Conflict> {
-        let (pages, editor) = self.0.as_mut().ok_or(Conflict::UnknownTopic(record.topic_id))?;
-        editor.change(pages.get_mut(record.partition_id.div_euclid(SLOTS)), record)
+        let (topic, editor) = self.0.as_mut().ok_or(Conflict::UnknownTopic(record.topic_id))?;
+        topic.change(editor, record)
     }
 
     /// The packed form of a partition.
     pub(crate) fn entry(&self, id: i32) -> Option<&[u8]> {
-        let (pages, _) = self.0.as_ref()?;
-        pages.get(id.div_euclid(SLOTS))?.entry(id)
+        self.0.as_ref()?.0.entry(id)
     }
 
     /// Gives a partition an [`entry`](Self::entry) back that it had.
     pub(crate) fn restore(&mut self, id: i32, entry: &[u8]) {
-        let (pages, editor) = self.0.as_mut().expect("a change removes no topic");
-        editor.restore(pages.get_mut(id.div_euclid(SLOTS)).expect("a change removes no page"), id, entry);
+        let (topic, editor) = self.0.as_mut().expect("a change removes no topic");
+        topic.restore(editor, id, entry);
     }
 }
 
 impl TopicEditor {
     pub(crate) fn create(&mut self, topics: &mut Topics, id: Uuid, name: &str) -> Result<(), Conflict> {
-        let topic = Topic { id, name: name.into(), pages: Pages::default() };
-        self.check_new(topics, &topic).map(|()| self.new.push(Arc::new(topic)))
+        let table = topics.table.get_or_insert_default();
+        let topic = Topic::new(id, name, editor_for(&mut self.page, Some(table)));
+        self.check_new(topics, &topic).map(|()| self.new.push(topic))
     }
 
     /// Must come before a topic is added to `new`.
@@ -55,17 +56,16 @@ impl TopicEditor {
             self.new.move_to(topics);
             self.new.claim(topic);
         }
-        if let Some(topic) = topics.by_id(topic.id).or_else(|| topics.by_name(topic.name())) {
-            return Err(Conflict::TopicExists { name: topic.name().into(), id: topic.id });
+        if let Some(topic) = topics.by_id(topic.id()).or_else(|| topics.by_name(topic.name())) {
+            return Err(Conflict::TopicExists { name: topic.name().into(), id: topic.id() });
         }
-        topics.table.get_or_insert_default();
         Ok(())
     }
 
-    pub(crate) fn remove(&mut self, topics: &mut Topics, id: Uuid) -> Result<Arc<Topic>, Conflict> {
+    pub(crate) fn remove(&mut self, topics: &mut Topics, id: Uuid) -> Result<Topic, Conflict> {
         self.flush(topics);
-        let topic = topics.by_id.remove(&id).ok_or(Conflict::UnknownTopic(id))?;
-        let id_of_name = topics.ids.remove(&topic.name);
+        let topic = topics.by_id.remove(id).ok_or(Conflict::UnknownTopic(id))?;
+        let id_of_name = topics.ids.remove(topic.shared_name());
         assert_eq!(id_of_name, Some(id));
         topics.partition_count -= topic.partition_count();
         Ok(topic)
@@ -75,13 +75,14 @@ impl TopicEditor {
         self.seek(topics, record.topic_id, record.partition_id)?.set(&Partition::of(record))
     }
 
-    /// Adds or replaces all partitions of these pages.
-    pub(crate) fn add_pages(&mut self, topics: &mut Topics, id: Uuid, pages: &Pages) -> Result<(), Conflict> {
-        for (&number, page) in pages.iter() {
+    /// Adds or replaces all partitions that `part` has of its topic.
+    pub(crate) fn add_pages(&mut self, topics: &mut Topics, part: &Topic) -> Result<(), Conflict> {
+        let id = part.id();
+        for (number, page) in part.pages() {
             let editor = self.seek(topics, id, number * SLOTS)?;
             if editor.is_empty() {
                 self.open = None;
-                self.put(topics, id, number, page.clone());
+                put(&mut self.new, topics, id, number, page);
             } else {
                 page.iter(number).try_for_each(|partition| editor.set(&partition))?;
             }
@@ -92,8 +93,8 @@ impl TopicEditor {
     /// Finds a topic once for many changes.
     pub(crate) fn changes_of<'a>(&'a mut self, topics: &'a mut Topics, id: Uuid) -> TopicChanges<'a> {
         self.flush(topics);
-        let topic = topics.by_id.get_mut(&id);
-        TopicChanges(topic.map(|topic| (&mut topic.pages, editor_for(&mut self.page, topics.table.as_ref()))))
+        let topic = topics.by_id.get_mut(id);
+        TopicChanges(topic.map(|topic| (topic, editor_for(&mut self.page, topics.table.as_ref()))))
     }
 
     /// Removes the eligible leader replicas of one topic, or of all if the name is empty. For a partition that has any, this
@@ -104,13 +105,13 @@ impl TopicEditor {
         let mut clear = |topic: &Topic| {
             topic.partitions().filter(Partition::has_elr).try_for_each(|partition| {
                 let record = PartitionChangeRecord {
-                    topic_id: topic.id,
+                    topic_id: topic.id(),
                     partition_id: partition.id,
                     eligible_leader_replicas: Some(Array::empty()),
                     last_known_elr: Some(Array::empty()),
                     ..Default::default()
                 };
-                self.changes_of(topics, topic.id).change(&record)
+                self.changes_of(topics, topic.id()).change(&record)
             })
         };
         if name.is_empty() {
@@ -148,14 +149,14 @@ impl TopicEditor {
 
     fn open_page(&mut self, topics: &mut Topics, topic_id: Uuid, number: i32) -> Result<(), Conflict> {
         self.close_page(topics);
-        let pages = match self.new.last(topic_id) {
-            Some(pages) => &*pages,
+        let topic = match self.new.last(topic_id) {
+            Some(topic) => &*topic,
             None => {
                 self.new.move_to(topics);
-                &topics.by_id(topic_id).ok_or(Conflict::UnknownTopic(topic_id))?.pages
+                topics.by_id(topic_id).ok_or(Conflict::UnknownTopic(topic_id))?
             }
         };
-        editor_for(&mut self.page, topics.table.as_ref()).begin(pages.get(number));
+        editor_for(&mut self.page, topics.table.as_ref()).begin(topic.page(number));
         self.open = Some((topic_id, number));
         Ok(())
     }
@@ -163,15 +164,15 @@ impl TopicEditor {
     fn close_page(&mut self, topics: &mut Topics) {
         let Some((id, number)) = self.open.take() else { return };
         if let Some(page) = self.page.as_mut().and_then(PageEditor::finish) {
-            self.put(topics, id, number, page);
+            put(&mut self.new, topics, id, number, page);
         }
     }
+}
 
-    /// The topic must be in the trees, or the newest.
-    fn put(&mut self, topics: &mut Topics, id: Uuid, number: i32, page: Page) {
-        let pages = self.new.last(id).or_else(|| topics.by_id.get_mut(&id).map(|topic| &mut topic.pages));
-        topics.partition_count += pages.expect("the topic of an open page exists").set(number, page);
-    }
+/// The topic must be in the trees, or the newest.
+fn put(new: &mut NewTopics, topics: &mut Topics, id: Uuid, number: i32, page: Page<'_>) {
+    let topic = new.last(id).or_else(|| topics.by_id.get_mut(id));
+    topics.partition_count += topic.expect("the topic of an open page exists").set_page(number, page);
 }
 
 fn editor_for<'a>(

@@ -2,12 +2,16 @@
 //!
 //! Invariant: `by_id` and `ids` contain the same topics.
 
-use crate::map::{Change, Map};
+use crate::error::Conflict;
+use crate::map::Change;
 use crate::page::{Page, PageIter, SLOTS};
+use crate::page_editor::PageEditor;
 use crate::partition::Partition;
-use crate::prefetch::{WINDOW, touch_all};
+use crate::prefetch::{WINDOW, touch_all, touch_bytes};
+use crate::stored_page::StoredPage;
 use crate::tree::{Iter, Tree};
-use kraftlog_codecs::metadata::ReplicaTable;
+use crate::trie::{Trie, Value};
+use kraftlog_codecs::metadata::{PartitionChangeRecord, ReplicaTable};
 use kraftlog_codecs::uuid::Uuid;
 use std::fmt;
 use std::sync::Arc;
@@ -15,7 +19,7 @@ use std::sync::Arc;
 /// The topics of an image.
 #[derive(Clone, Default)]
 pub struct Topics {
-    pub(crate) by_id: Map<Uuid, Topic>,
+    pub(crate) by_id: Trie<Topic>,
     pub(crate) ids: Tree<Arc<str>, Uuid>,
     pub(crate) partition_count: usize,
     /// The table of all pages. An image that never had a topic needs none.
@@ -25,29 +29,29 @@ pub struct Topics {
 /// A topic and its partitions.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Topic {
-    pub(crate) id: Uuid,
-    pub(crate) name: Arc<str>,
-    pub(crate) pages: Pages,
+    /// Page 0, which may be empty. Most topics have no other, and so need no tree.
+    first: StoredPage<Rest>,
 }
 
-/// The pages of a topic by their numbers.
-#[derive(Clone, Default, PartialEq, Eq)]
-pub(crate) struct Pages {
-    /// Page 0. Most topics have no other, and so need no tree.
-    first: Option<Page>,
-    later: Map<i32, Page>,
+/// All of a topic except its first page.
+#[derive(Clone, PartialEq, Eq)]
+struct Rest {
+    id: Uuid,
+    name: Arc<str>,
+    /// By their numbers.
+    later: Tree<i32, StoredPage>,
 }
 
 /// The partitions of a topic in the order of their numbers.
 pub(crate) struct Partitions<'a> {
     page: Option<PageIter<'a>>,
-    later: Iter<'a, i32, Arc<Page>>,
+    later: Iter<'a, i32, StoredPage>,
 }
 
 impl Topics {
     /// The topic with this id.
     pub fn by_id(&self, id: Uuid) -> Option<&Topic> {
-        self.by_id.get(&id)
+        self.by_id.get(id)
     }
 
     /// The topic with this name.
@@ -57,7 +61,7 @@ impl Topics {
 
     /// The topics in the order of their ids.
     pub fn iter(&self) -> impl Iterator<Item = &Topic> {
-        self.by_id.values()
+        self.by_id.iter()
     }
 
     /// The topics in the order of their names.
@@ -65,26 +69,29 @@ impl Topics {
         self.ids.iter().map(|(_, id)| self.by_id(*id).expect("both maps have the same topics"))
     }
 
-    /// Reads what changes of one window of partitions will need, as [`prefetch`](crate::prefetch) does.
-    /// Returns their topics.
-    pub(crate) fn touch(
-        &self,
-        partitions: impl Iterator<Item = (Uuid, i32)>,
-    ) -> [Option<&Arc<Topic>>; WINDOW] {
-        let (mut topic_ids, mut ids, mut count) = ([Uuid::ZERO; WINDOW], [0; WINDOW], 0);
-        for partition in partitions.take(WINDOW) {
-            (topic_ids[count], ids[count]) = partition;
-            count += 1;
-        }
+    /// Reads what changes in place of one window of partitions will need, as [`prefetch`](crate::prefetch) does.
+    pub(crate) fn touch(&self, partitions: impl Iterator<Item = (Uuid, i32)>) {
+        let mut ids = [0; WINDOW];
+        let topics = self.by_id.touch_window(partitions.zip(&mut ids).map(|((topic_id, id), place)| {
+            *place = id;
+            topic_id
+        }));
+        touch_all(topics.into_iter().flatten(), Topic::touch);
 
-        let topics = self.by_id.0.get_window(&topic_ids[..count]);
-        touch_all(topics.into_iter().flatten(), |topic| Arc::strong_count(topic) ^ topic.pages.later.len());
+        let entries: [_; WINDOW] = std::array::from_fn(|at| topics[at]?.entry(ids[at]));
+        touch_all(entries.into_iter().flatten(), touch_bytes);
+    }
 
-        let pages: [_; WINDOW] =
-            std::array::from_fn(|at| Some((topics[at]?.pages.get(ids[at].div_euclid(SLOTS))?, ids[at])));
-        touch_all(pages.iter().flatten(), |(page, _)| page.touch());
-        touch_all(pages.iter().flatten(), |(page, id)| page.touch_entry(*id));
-        topics
+    /// Reads what copies of one window of topics will need. A copy also counts a reference to the name.
+    pub(crate) fn touch_for_copies(&self, ids: impl Iterator<Item = Uuid>) {
+        let topics = self.by_id.touch_window(ids);
+        touch_all(topics.into_iter().flatten(), Topic::touch_whole);
+        touch_all(topics.into_iter().flatten(), |topic| Arc::strong_count(topic.shared_name()));
+    }
+
+    /// The topics that `after` does not share with these, in the order of their ids. Some may be equal in both.
+    pub(crate) fn unshared<'a>(&'a self, after: &'a Topics) -> impl Iterator<Item = Change<&'a Topic>> {
+        self.by_id.unshared(&after.by_id)
     }
 
     /// The number of topics.
@@ -94,7 +101,7 @@ impl Topics {
 
     /// True if there are no topics.
     pub fn is_empty(&self) -> bool {
-        self.by_id.is_empty()
+        self.len() == 0
     }
 
     /// The number of partitions of all topics.
@@ -105,28 +112,29 @@ impl Topics {
 
 impl Topic {
     /// The id.
+    #[inline]
     pub fn id(&self) -> Uuid {
-        self.id
+        self.first.extra().id
     }
 
     /// The name.
     pub fn name(&self) -> &str {
-        &self.name
+        self.shared_name()
     }
 
     /// The partition with this number.
     pub fn partition(&self, id: i32) -> Option<Partition<'_>> {
-        self.pages.get(id.div_euclid(SLOTS))?.get(id)
+        self.page(id.div_euclid(SLOTS))?.get(id)
     }
 
     /// The partitions in the order of their numbers.
     pub fn partitions(&self) -> impl Iterator<Item = Partition<'_>> {
-        self.pages.partitions()
+        self.partitions_by_page()
     }
 
     /// The number of partitions.
     pub fn partition_count(&self) -> usize {
-        self.pages.iter().map(|(_, page)| page.len()).sum()
+        self.pages().map(|(_, page)| page.len()).sum()
     }
 
     /// The number of [settled replicas](Partition::settled_replicas) of its first partition.
@@ -135,37 +143,117 @@ impl Topic {
     }
 }
 
-impl Pages {
-    pub(crate) fn get(&self, number: i32) -> Option<&Page> {
-        if number == 0 { self.first.as_ref() } else { self.later.get(&number) }
+impl Topic {
+    /// A topic without partitions.
+    pub(crate) fn new(id: Uuid, name: &str, editor: &PageEditor) -> Topic {
+        let rest = Rest { id, name: name.into(), later: Tree::default() };
+        Topic { first: StoredPage::new(editor.empty_page(), rest) }
     }
 
-    pub(crate) fn get_mut(&mut self, number: i32) -> Option<&mut Page> {
-        if number == 0 { self.first.as_mut() } else { self.later.get_mut(&number) }
+    #[inline(always)]
+    pub(crate) fn shared_name(&self) -> &Arc<str> {
+        &self.first.extra().name
+    }
+
+    #[inline(always)]
+    pub(crate) fn first_page(&self) -> Page<'_> {
+        self.first.page()
+    }
+
+    #[inline(always)]
+    pub(crate) fn later_pages(&self) -> &Tree<i32, StoredPage> {
+        &self.first.extra().later
+    }
+
+    #[inline(always)]
+    pub(crate) fn page(&self, number: i32) -> Option<Page<'_>> {
+        if number == 0 {
+            Some(self.first_page())
+        } else {
+            self.later_pages().get(&number).map(StoredPage::page)
+        }
+    }
+
+    /// The pages that have partitions, with their numbers.
+    pub(crate) fn pages(&self) -> impl Iterator<Item = (i32, Page<'_>)> {
+        let first = Some((0, self.first_page())).filter(|(_, page)| page.used != 0);
+        first.into_iter().chain(self.later_pages().iter().map(|(number, page)| (*number, page.page())))
+    }
+
+    pub(crate) fn partitions_by_page(&self) -> Partitions<'_> {
+        Partitions { page: Some(self.first_page().iter(0)), later: self.later_pages().iter() }
+    }
+
+    /// The packed form of a partition.
+    #[inline(always)]
+    pub(crate) fn entry(&self, id: i32) -> Option<&[u8]> {
+        self.page(id.div_euclid(SLOTS))?.entry(id)
     }
 
     /// Returns how many partitions the page has in addition to the one that it replaces.
-    pub(crate) fn set(&mut self, number: i32, page: Page) -> usize {
-        let added = page.len() - self.get(number).map_or(0, Page::len);
+    pub(crate) fn set_page(&mut self, number: i32, page: Page<'_>) -> usize {
+        let added = page.len() - self.page(number).map_or(0, Page::len);
         if number == 0 {
-            self.first = Some(page)
+            self.first.replace(page);
         } else {
-            self.later.insert(number, page)
+            self.first.extra_mut().later.insert(number, StoredPage::new(page, ()));
         }
         added
     }
 
-    /// For [`prefetch`](crate::prefetch): what a topic needs to list its pages.
+    /// As [`PageEditor::change`].
+    pub(crate) fn change(
+        &mut self,
+        editor: &mut PageEditor,
+        record: &PartitionChangeRecord<'_>,
+    ) -> Result<(), Conflict> {
+        let PartitionChangeRecord { topic_id, partition_id, .. } = *record;
+        match partition_id.div_euclid(SLOTS) {
+            0 => editor.change(&mut self.first, record),
+            number => {
+                let page = self.first.extra_mut().later.get_mut(&number);
+                editor.change(page.ok_or(Conflict::UnknownPartition { topic_id, partition_id })?, record)
+            }
+        }
+    }
+
+    /// Gives a partition an [`entry`](Self::entry) back that it had.
+    pub(crate) fn restore(&mut self, editor: &mut PageEditor, id: i32, entry: &[u8]) {
+        match id.div_euclid(SLOTS) {
+            0 => editor.restore(&mut self.first, id, entry),
+            number => {
+                let page = self.first.extra_mut().later.get_mut(&number);
+                editor.restore(page.expect("a change removes no page"), id, entry);
+            }
+        }
+    }
+
+    /// For [`prefetch`](crate::prefetch): all but the entries of the first page.
+    #[inline(always)]
     pub(crate) fn touch(&self) -> usize {
-        self.first.as_ref().map_or(0, Page::len) ^ self.later.len()
+        self.first.touch() ^ touch_bytes(self.id().0)
+    }
+}
+
+impl Value for Topic {
+    #[inline(always)]
+    fn id(&self) -> Uuid {
+        self.id()
     }
 
-    pub(crate) fn partitions(&self) -> Partitions<'_> {
-        Partitions { page: self.first.as_ref().map(|page| page.iter(0)), later: self.later.0.iter() }
+    #[inline(always)]
+    fn is_same(&self, other: &Topic) -> bool {
+        self.first.is_same(&other.first)
     }
 
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (&i32, &Page)> {
-        self.first.iter().map(|page| (&0, page)).chain(self.later.iter())
+    #[inline(always)]
+    fn touch_count(&self) -> usize {
+        self.first.touch_count()
+    }
+
+    #[inline(always)]
+    fn touch_whole(&self) -> usize {
+        self.first.touch_whole() ^ touch_bytes(self.id().0)
     }
 }
 
@@ -174,7 +262,7 @@ impl<'a> Partitions<'a> {
     #[inline(always)]
     pub(crate) fn page(&mut self) -> Option<&mut PageIter<'a>> {
         if self.page.as_ref().is_none_or(PageIter::is_empty) {
-            self.page = self.later.next().map(|(number, page)| page.iter(*number));
+            self.page = self.later.next().map(|(number, page)| page.page().iter(*number));
         }
         self.page.as_mut()
     }
@@ -186,24 +274,6 @@ impl<'a> Iterator for Partitions<'a> {
     #[inline]
     fn next(&mut self) -> Option<Partition<'a>> {
         self.page()?.next()
-    }
-}
-
-impl<'a> Change<&'a Topic> {
-    /// The pages that differ, with their numbers.
-    pub(crate) fn pages(self) -> impl Iterator<Item = (&'a i32, Change<&'a Page>)> {
-        let first = self.and_then(|topic| topic.pages.first.as_ref()).if_different().map(|pages| (&0, pages));
-        first.into_iter().chain(self.map(|topic| &topic.pages.later).entries())
-    }
-
-    /// The partitions that differ, with their numbers.
-    pub(crate) fn partitions(self) -> impl Iterator<Item = (i32, Change<Partition<'a>>)> {
-        self.pages().flat_map(|(number, pages)| {
-            (0..SLOTS).filter_map(move |slot| {
-                let id = number * SLOTS + slot;
-                Some((id, pages.and_then(|page| page.get(id)).if_different()?))
-            })
-        })
     }
 }
 
@@ -223,6 +293,6 @@ impl fmt::Debug for Topics {
 
 impl fmt::Debug for Topic {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Topic").field("name", &self.name).field("id", &self.id).finish_non_exhaustive()
+        f.debug_struct("Topic").field("name", &self.name()).field("id", &self.id()).finish_non_exhaustive()
     }
 }

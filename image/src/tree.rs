@@ -5,7 +5,6 @@
 //! - The key of a child is at most its lowest key, and above all keys of the children before it. A search ignores the key of the first
 //!   child, which is that of the branch itself; in the first branch of a level, it has no meaning.
 
-use crate::prefetch::{WINDOW, touch_all};
 use std::borrow::Borrow;
 use std::slice;
 use std::sync::Arc;
@@ -59,42 +58,6 @@ impl<K, V> Tree<K, V> {
                 Node::Branch { children, .. } => node = &children[child_for(children, key)].1,
             }
         }
-    }
-}
-
-impl<K: Ord, V> Tree<K, Arc<V>> {
-    /// The values of up to [`WINDOW`] keys. All searches descend together, so they wait for the memory of a
-    /// level at the same time. Equal keys in a row share their search.
-    pub(crate) fn get_window(&self, keys: &[K]) -> [Option<&Arc<V>>; WINDOW] {
-        let mut values = [None; WINDOW];
-        let Some(root) = self.0.as_ref().filter(|_| !keys.is_empty()) else { return values };
-
-        let (mut searches, mut count) = ([(keys, root); WINDOW], 0);
-        for equal in keys.chunk_by(K::eq) {
-            searches[count].0 = equal;
-            count += 1;
-        }
-
-        let mut found = 0;
-        while found < keys.len() {
-            touch_all(&searches[..count], |(_, node)| Arc::strong_count(node) ^ node.width());
-            touch_all(&searches[..count], |(_, node)| match &***node {
-                Node::Branch { children, .. } => touch_entries(children),
-                Node::Leaf(entries) => touch_entries(entries),
-            });
-
-            for (equal, node) in &mut searches[..count] {
-                match &***node {
-                    Node::Branch { children, .. } => *node = &children[child_for(children, &equal[0])].1,
-                    Node::Leaf(entries) => {
-                        let value = search(entries, &equal[0]).ok().map(|index| &entries[index].1);
-                        values[found..][..equal.len()].fill(value);
-                        found += equal.len();
-                    }
-                }
-            }
-        }
-        values
     }
 }
 
@@ -314,13 +277,6 @@ fn partition_point<K, V>(entries: &[(K, V)], is_before: impl Fn(&K) -> bool) -> 
     } else {
         entries.iter().map(|(key, _)| usize::from(is_before(key))).sum()
     }
-}
-
-/// Reads each cache line, which is larger than two entries with a `Uuid`.
-/// A fixed number of steps needs no branch.
-fn touch_entries<K, T>(entries: &[(K, Arc<T>)]) -> usize {
-    let address = |at: usize| Arc::as_ptr(&entries[at.min(entries.len() - 1)].1).addr();
-    (0..WIDTH / 2).fold(0, |all, pair| all ^ address(2 * pair))
 }
 
 /// As few nodes as possible, all of about the same width.

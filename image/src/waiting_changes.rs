@@ -11,7 +11,6 @@ use crate::topics::Topics;
 use kraftlog_codecs::metadata::{MetadataRecord, PartitionChangeRecord};
 use kraftlog_codecs::uuid::Uuid;
 use std::ops::Range;
-use std::sync::Arc;
 
 /// More records than these bytes do not wait.
 const BYTES_MAX: usize = 8 << 20;
@@ -68,14 +67,17 @@ impl WaitingChanges {
         let bytes_of =
             |change: &Waiting| &self.records[change.place.start as usize..change.place.end as usize];
         let mut first: Option<ReplayError> = None;
-        for window in self.changes.chunks(WINDOW) {
-            if window.len() > 1 {
-                touch_all(window, |change| touch_bytes(bytes_of(change)));
-                let found = topics.touch(window.iter().map(|change| (change.topic_id, change.partition_id)));
-                // A clone of a topic increments the reference count of its name.
-                touch_all(found.into_iter().flatten(), |topic| Arc::strong_count(&topic.name));
+        let mut by_topic = self.changes.chunk_by(|one, next| one.topic_id == next.topic_id);
+        loop {
+            let window: [_; WINDOW] = std::array::from_fn(|_| by_topic.next());
+            match window {
+                [None, ..] => break,
+                [_, None, ..] => {}
+                _ => topics.touch_for_copies(window.iter().flatten().map(|of_topic| of_topic[0].topic_id)),
             }
-            for of_topic in window.chunk_by(|one, next| one.topic_id == next.topic_id) {
+            touch_all(window.into_iter().flatten().flatten(), |change| touch_bytes(bytes_of(change)));
+
+            for of_topic in window.into_iter().flatten() {
                 let mut topic = editor.changes_of(topics, of_topic[0].topic_id);
                 for change in of_topic {
                     let (offset, value) =

@@ -9,7 +9,6 @@
 use crate::image::Image;
 use crate::incomplete::Incomplete;
 use crate::loss::{Loss, Target};
-use crate::page::Page;
 use crate::prefetch::{prefetched, touch_bytes};
 use crate::records::{self, Lists, PartitionForm};
 use crate::settings::Settings;
@@ -172,9 +171,7 @@ fn each<'a, T>(
 
 /// Each topic, then its partitions.
 fn topics(topics: &Topics, form: PartitionForm) -> Group<'_> {
-    let mut topics = prefetched(topics.iter(), |topic| {
-        touch_bytes(topic.name()) ^ topic.pages.get(0).map_or(0, Page::touch)
-    });
+    let mut topics = prefetched(topics.iter(), |topic| touch_bytes(topic.name()) ^ topic.touch());
     let mut open = None::<(Uuid, Partitions<'_>)>;
     Box::new(move |_, out| {
         if let Some((topic_id, partitions)) = &mut open
@@ -189,7 +186,7 @@ fn topics(topics: &Topics, form: PartitionForm) -> Group<'_> {
         open = topics
             .next()
             .inspect(|topic| records::topic(topic, out))
-            .map(|topic| (topic.id(), topic.pages.partitions()));
+            .map(|topic| (topic.id(), topic.partitions_by_page()));
         open.is_some()
     })
 }

@@ -3,6 +3,7 @@
 
 mod brokers;
 mod conflicts;
+mod differences;
 mod incomplete;
 mod loading;
 mod memory;

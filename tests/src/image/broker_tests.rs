@@ -15,7 +15,7 @@ const BROKERS: Range<i32> = 0..5;
 type Directories<'a> = BTreeMap<(&'a str, i32), (Uuid, Partition<'a>)>;
 
 /// The empty image, and then images of two histories in random order. Some are loaded from a snapshot, and share nothing.
-fn random_images(seed: u64) -> Vec<Image> {
+pub(super) fn random_images(seed: u64) -> Vec<Image> {
     let mut rng = fastrand::Rng::with_seed(seed);
     let in_order = History::new(seed).images();
 

@@ -5,6 +5,8 @@ mod access_tests;
 #[cfg(test)]
 mod broker_tests;
 pub(crate) mod dice;
+#[cfg(test)]
+mod difference_tests;
 pub mod digest;
 #[cfg(test)]
 mod fixtures_tests;

@@ -1,0 +1,91 @@
+//! The topics, pages, and partitions in which two images may differ.
+//!
+//! Each step leaves out what it can prove equal without unpacking: first shared nodes of the trie, then shared pages, then
+//! entries with equal bytes. So the cost is that of the changes, if one image was replayed from the other.
+
+use crate::group::{Group, boxed};
+use crate::map::Change;
+use crate::page::{Page, SLOTS, bit, each_slot};
+use crate::partition::Partition;
+use crate::stored_page::StoredPage;
+use crate::topics::Topic;
+use crate::tree_difference::differences;
+use std::sync::Arc;
+
+/// The partitions in which two versions of a topic differ. It is small, because one is made and moved for each topic.
+pub(crate) struct DifferentPartitions<'a> {
+    number: i32,
+    pages: Change<Page<'a>>,
+    /// Those of these pages that follow, and may differ.
+    slots: u64,
+    later: Option<LaterPages<'a>>,
+}
+
+type LaterPages<'a> = Group<'a, (i32, Change<Page<'a>>)>;
+
+impl<'a> Change<&'a Topic> {
+    /// True if both images have the topic under one name.
+    pub(crate) fn keeps_name(self) -> bool {
+        let names =
+            self.before.zip(self.after).map(|(before, after)| (before.shared_name(), after.shared_name()));
+        names.is_some_and(|(before, after)| Arc::ptr_eq(before, after) || before == after)
+    }
+
+    /// The pages that may differ, with their numbers.
+    pub(crate) fn pages(self) -> impl Iterator<Item = (i32, Change<Page<'a>>)> {
+        std::iter::once((0, self.map(Topic::first_page))).chain(self.later_pages().into_iter().flatten())
+    }
+
+    /// The partitions that differ, with their numbers.
+    #[inline(always)]
+    pub(crate) fn partitions(self) -> DifferentPartitions<'a> {
+        let pages = self.map(Topic::first_page);
+        DifferentPartitions { number: 0, pages, slots: pages.unequal_slots(), later: self.later_pages() }
+    }
+
+    /// `None` for most topics, which have only one page.
+    #[inline(always)]
+    fn later_pages(self) -> Option<LaterPages<'a>> {
+        let trees = self.map(Topic::later_pages);
+        trees.iter().any(|tree| tree.0.is_some()).then(|| {
+            boxed(
+                differences([trees.before, trees.after])
+                    .map(|(number, before, after)| (*number, Change { before, after }.map(StoredPage::page))),
+            )
+        })
+    }
+}
+
+impl<'a> Iterator for DifferentPartitions<'a> {
+    type Item = (i32, Box<Change<Partition<'a>>>);
+
+    #[inline]
+    fn next(&mut self) -> Option<Self::Item> {
+        loop {
+            let Some(slot) = each_slot(self.slots).next() else {
+                (self.number, self.pages) = self.later.as_mut()?.next()?;
+                self.slots = self.pages.unequal_slots();
+                continue;
+            };
+            self.slots &= !bit(slot);
+
+            let id = self.number * SLOTS + slot;
+            let change = unpack_both(self.pages, id);
+            if change.before != change.after {
+                return Some((id, change));
+            }
+        }
+    }
+}
+
+/// To move two partitions takes longer than to unpack them. The compiler writes those of the usual form directly into the box.
+#[inline(always)]
+fn unpack_both(pages: Change<Page<'_>>, id: i32) -> Box<Change<Partition<'_>>> {
+    if let (Some(before), Some(after)) = (pages.before, pages.after)
+        && let Some(before) = before.get_short(id)
+        && let Some(after) = after.get_short(id)
+    {
+        return Box::new(Change { before: Some(before), after: Some(after) });
+    }
+    Box::new(pages.and_then(|page| page.get(id)))
+}
