@@ -3,11 +3,12 @@
 //! Order: apply a step; store a cluster id that it brought; publish the image; begin a snapshot that is due. So after a crash, the
 //! node knows each cluster id that a reader has seen.
 
-use super::demand::Demand;
+use super::demand::{Demand, Pace};
 use super::error::LoadError;
 use super::load::load;
+use super::old_images::OldImages;
 use super::published::Published;
-use super::snapshots;
+use super::snapshots::{self, Pause};
 use super::state::State;
 use crate::contents::observed::Observed;
 use crate::log::handle::MetadataLog;
@@ -18,6 +19,7 @@ use crate::values::error::{ErrorKind, QueueClosed, reason};
 use crate::values::ids::{Epoch, Offset};
 use crate::values::target::target;
 use futures_util::future::{Either, select};
+use kraftlog_image::Image;
 use kraftlog_io::heap;
 use std::convert::Infallible;
 use std::pin::pin;
@@ -78,15 +80,18 @@ impl LoaderLane {
         // Under constant load, a replay may never catch up. So it is enough to reach what was committed
         // when the work on this image began. That part must be durable here, because a fence hides the rest.
         let mut goal = self.log.high_watermark();
-        let (rt, mut working_since) = (self.log.rt(), None);
+        let rt = self.log.rt();
+        let (mut pace, mut old_images) = (Pace::new(rt.monotonic()), OldImages::default());
         loop {
             let step = self.with_retries(async || self.next_step(&mut replay, &mut state).await).await?;
             let of_log = match &step {
                 Replayed::Batch(batch) => Some(batch.header()),
                 _ => None,
             };
-            if of_log.is_some() && working_since.is_none() {
-                (goal, working_since) = (goal.max(self.log.ends().committed()), Some(rt.monotonic()));
+            if of_log.is_some() && !pace.is_working() {
+                pace.begin_work(rt.monotonic());
+                old_images.free_unused();
+                goal = goal.max(self.log.ends().committed());
             }
 
             self.advance_to(&step, &mut state)?;
@@ -103,26 +108,33 @@ impl LoaderLane {
             self.with_retries(async || self.store_cluster_id(&state).await).await?;
 
             // After a batch, the replay is sure to have another step, which ends `may_rest`.
-            let busy_since = working_since.take().filter(|_| of_log.is_some());
-            self.publish(&state, busy_since.is_some());
-            snapshots::begin_if_due(&self.log, &self.published);
+            let rest = pace.end_work(rt.monotonic()).filter(|_| of_log.is_some());
+            let old = self.publish(&state, rest.is_some());
+            snapshots::begin_if_due(&self.log, &self.published, Pause::Keep);
 
-            // Earlier images have left free memory in the heaps of many threads. The last one was dropped only by `publish`.
+            if of_log.is_some() {
+                old_images.push(old);
+            } else {
+                drop((old, std::mem::take(&mut old_images)));
+            }
+
+            // Earlier images have left free memory in the heaps of many threads. The last one was dropped only now.
             if std::mem::take(&mut state.needs_trim) {
                 heap::trim();
             }
-            if let Some(since) = busy_since {
-                self.rest(rt.monotonic().saturating_sub(since)).await;
+            if let Some(at_least) = rest {
+                self.rest(at_least).await;
+                pace.end_rest(rt.monotonic());
             }
         }
     }
 
     /// Between two transactions, there may be only a moment for a snapshot. An image that lags would miss each
     /// of these moments, so the loader does not rest while a snapshot waits for one.
-    async fn rest(&self, worked: Duration) {
+    async fn rest(&self, at_least: Duration) {
         let is_needed =
             self.published.wait(|published| snapshots::is_waiting(&self.log, &published).then_some(()));
-        select(pin!(self.demand.rest(&**self.log.rt(), worked)), pin!(is_needed)).await;
+        select(pin!(self.demand.rest(&**self.log.rt(), at_least)), pin!(is_needed)).await;
     }
 
     /// Reads the log a second time, because a conflict discards all batches since the last image.
@@ -175,11 +187,17 @@ impl LoaderLane {
         }
     }
 
-    /// A snapshot can also become due while no record is committed.
+    /// A snapshot can also become due while no record is committed, or be left over from a pause.
     async fn watch_the_time(&self) -> Infallible {
+        let rt = self.log.rt();
         loop {
-            self.log.rt().sleep(CHECK_EVERY).await;
-            snapshots::begin_if_due(&self.log, &self.published);
+            let pause_end = self.published.with(|published| published.pause_end);
+            let pause_left = pause_end.checked_sub(rt.monotonic()).filter(|left| !left.is_zero());
+
+            let next_pause =
+                self.published.wait(|published| (published.pause_end != pause_end).then_some(()));
+            select(rt.sleep(pause_left.unwrap_or(CHECK_EVERY)), pin!(next_pause)).await;
+            snapshots::begin_if_due(&self.log, &self.published, Pause::Keep);
         }
     }
 
@@ -214,11 +232,12 @@ impl LoaderLane {
         Err(self.fence_after_panic().unwrap_or_else(|| LoadError::ClusterId(Arc::new(cause))))
     }
 
-    fn publish(&self, state: &State, may_rest: bool) {
+    /// Returns the image before.
+    fn publish(&self, state: &State, may_rest: bool) -> Image {
         let end = snapshots::id_of(state.image()).end_offset;
         let voters =
             self.log.shared().contents.with(|contents| contents.control().voters_before(end).cloned());
-        let old = self.published.change(|published| {
+        let (earlier, old) = self.published.change(|published| {
             published.voters = voters.map(Arc::new);
             published.may_rest = may_rest;
             let (old, new) = (published.replayed.end(), state.replayed.end());
@@ -228,7 +247,8 @@ impl LoaderLane {
             (earlier, std::mem::replace(&mut published.image, state.image().clone()))
         });
         // Freeing a large image takes time, so this is outside of the lock.
-        drop(old);
+        drop(earlier);
+        old
     }
 
     /// Stops the cleaning, because the records show what went wrong.

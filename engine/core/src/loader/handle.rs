@@ -4,7 +4,7 @@ use super::demand::Demand;
 use super::error::LoadError;
 use super::follow::{LANE, LoaderLane};
 use super::published::Published;
-use super::snapshots::{self, WantedBy, id_of};
+use super::snapshots::{self, Pause, WantedBy, id_of};
 use super::status::LoaderStatus;
 use crate::bootstrap::ReplayedState;
 use crate::contents::observed::Observed;
@@ -22,6 +22,10 @@ use std::sync::Arc;
 
 /// Follows the committed log, publishes its images, and writes snapshots when they are [due](MetadataLog::snapshot_due). The log
 /// then removes old records by its retention. Nobody has to ask for images to keep this running.
+///
+/// After a snapshot, it begins none for nine times as long as that one took, and for at most a minute. This delays a snapshot only in a
+/// burst of records. A restart directly after a burst replays the records of that time, too; [`finish_snapshots`](Loader::finish_snapshots)
+/// before the close avoids that.
 ///
 /// It stops when the log is closed, or soon after the last clone is dropped. Each clone keeps the log open. The directories of the
 /// node stay locked until the loader has stopped, and the next start in this process waits for that.
@@ -59,17 +63,17 @@ impl Loader {
     /// The newest image. It is empty until the loader has read all that was committed at its start, and stays the same after the loader
     /// has stopped; see [`status`](Loader::status).
     ///
-    /// While nobody asks for images, a busy loader waits up to 100 ms between two of them. This call asks for
-    /// the next one, but does not wait for it. To see a certain record, use [`wait_for`](Loader::wait_for) before
+    /// While nobody asks for images, a loader under load waits up to 100 ms between two of them. This call asks for
+    /// the next one as [`next`](Loader::next) does, but does not wait for it. To see a certain record, use [`wait_for`](Loader::wait_for) before
     /// the log is closed.
     pub fn image(&self) -> Image {
-        self.demand.raise();
+        self.demand.ask_soon();
         self.published.with(|published| published.image.clone())
     }
 
     /// The newest image with its voters and the leader, whether it has caught up, and whether the loader has stopped. It does not wait.
     pub fn status(&self) -> LoaderStatus {
-        self.demand.raise();
+        self.demand.ask_soon();
         let Published { image, voters, replayed, ended, .. } = self.published.view();
         LoaderStatus {
             image,
@@ -99,12 +103,16 @@ impl Loader {
     /// [`Image::differences`] tells what has changed, and [`Image::changes_for_broker`] what concerns one broker.
     /// `None` after the log is closed.
     ///
+    /// The loader publishes each commit at once, up to about 250 commits a second. Under more load, its images are 4 ms apart, or
+    /// as far as it needs to make one. [`wait_for`](Loader::wait_for) has no such delay.
+    ///
     /// # Errors
     /// Why the loader has stopped.
     pub async fn next(&mut self) -> Result<Option<Image>, LoadError> {
-        let image = match self.wait_for(self.seen + 1).await {
+        let is_newer = |published: &Published| id_of(&published.image).end_offset > self.seen;
+        let image = match self.wait_asking(Demand::ask_soon, is_newer).await {
             Err(LoadError::Closed) => return Ok(None),
-            image => image?,
+            published => published?.image,
         };
         self.seen = id_of(&image).end_offset;
         Ok(Some(image))
@@ -170,7 +178,7 @@ impl Loader {
 
         // None begins while that of an older image is being written.
         let _ = self.wait(|published| !published.is_writing).await;
-        snapshots::begin_if_due(&self.log, &self.published);
+        snapshots::begin_if_due(&self.log, &self.published, Pause::Skip);
         let _ = self.wait(|published| !published.is_writing).await;
     }
 
@@ -219,11 +227,19 @@ impl Loader {
     }
 
     async fn wait(&self, is_ready: impl Fn(&Published) -> bool) -> Result<Published, LoadError> {
+        self.wait_asking(Demand::ask_now, is_ready).await
+    }
+
+    async fn wait_asking(
+        &self,
+        ask: fn(&Demand),
+        is_ready: impl Fn(&Published) -> bool,
+    ) -> Result<Published, LoadError> {
         let answer = |published| {
             if is_ready(&published) {
                 return Some(Ok(published));
             }
-            self.demand.raise();
+            ask(&self.demand);
             published.ended.map(Err)
         };
         self.published.wait(answer).await.unwrap_or(Err(LoadError::Closed))

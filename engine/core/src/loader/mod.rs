@@ -40,6 +40,7 @@ mod error;
 mod follow;
 mod handle;
 mod load;
+mod old_images;
 mod published;
 mod snapshots;
 mod state;

@@ -28,6 +28,8 @@ pub(super) struct Published {
     pub(super) is_writing: bool,
     /// When the last write of a snapshot ended, and its result. One that the loader has put off does not count.
     pub(super) written: Option<(Duration, Result<Frozen, LoadError>)>,
+    /// Until this time, the loader's last snapshot delays its next one.
+    pub(super) pause_end: Duration,
     /// Why no more images follow.
     pub(super) ended: Option<LoadError>,
 }

@@ -19,6 +19,8 @@ pub(crate) struct LeaderState {
     /// After the end, the order of the successors is not known any more.
     pub(super) resignation: OnceLock<EndEpochRequest>,
     pub(super) pauses: Arc<Pauses>,
+    /// What the loader must have soon; see `room.rs`.
+    pub(super) loader_goal: Mutex<LoaderGoal>,
     /// With it, followers can fetch a batch during its sync.
     _watch: Watch,
 }
@@ -35,6 +37,13 @@ pub(super) struct Checks {
     pub(super) end_to_store: Offset,
 }
 
+/// A high watermark, and when the leader has seen it.
+#[derive(Default, Clone, Copy)]
+pub(super) struct LoaderGoal {
+    pub(super) committed: Offset,
+    pub(super) at: Duration,
+}
+
 impl LeaderState {
     pub(super) fn new(term: Term) -> LeaderState {
         LeaderState {
@@ -45,6 +54,7 @@ impl LeaderState {
             activation: futures_util::lock::Mutex::new(()),
             resignation: OnceLock::new(),
             pauses: Arc::default(),
+            loader_goal: Mutex::default(),
         }
     }
 }

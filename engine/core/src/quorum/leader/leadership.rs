@@ -2,7 +2,7 @@
 
 use super::draft::Draft;
 use super::encoded::Encoded;
-use super::leader_state::{Checks, LeaderState};
+use super::leader_state::{Checks, LeaderState, LoaderGoal};
 use super::pauses::Pauses;
 use super::term::Term;
 use crate::contents::replicas::{Replica, Replicas};
@@ -10,6 +10,7 @@ use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
 use crate::quorum::member::{Candidacy, Member};
 use crate::quorum::messages::{BeginEpochRequest, EndEpochRequest};
+use crate::sync::Mutex;
 use crate::values::election::ReplicaKey;
 use crate::values::ids::{Epoch, Leader, NodeId, Offset};
 use crate::values::outcome::append::AppendError;
@@ -274,6 +275,10 @@ impl Leadership {
 
     pub(super) fn pauses(&self) -> &Pauses {
         &self.inner.pauses
+    }
+
+    pub(super) fn loader_goal(&self) -> &Mutex<LoaderGoal> {
+        &self.inner.loader_goal
     }
 
     pub(super) fn commit_of(&self, end: Offset) -> Commit {

@@ -1,10 +1,19 @@
 //! Back pressure: the wait for room. `draft.rs` refuses an append only at the limit of records, or if the queue is full.
+//!
+//! The lag of the loader is limited by time, because some records cost a thousand times as much as others. The leader notes its
+//! high watermark. One period later, there is no room until the loader has reached it, and then the leader notes the next one. So the
+//! loader lacks the commits of at most two periods.
 
 use super::draft::Draft;
+use super::leader_state::LoaderGoal;
 use super::leadership::Leadership;
 use crate::error::EngineError;
 use crate::sync::turn::let_others_run;
 use std::ops::ControlFlow::{Break, Continue};
+use std::time::Duration;
+
+/// Longer than a rest of the loader and the image after it, so that a loader which keeps up delays nobody.
+const LOADER_PERIOD: Duration = Duration::from_millis(250);
 
 impl Leadership {
     /// Waits until there is room for an [`append`](Leadership::append) of any size: at most half of
@@ -12,6 +21,8 @@ impl Leadership {
     /// the disk of this node; and fewer than
     /// [`uncommitted_records_max`](crate::LogConfig::uncommitted_records_max) records. Call it before each
     /// append whose commit you do not await. It also lets your timers and other tasks run, such as the loop.
+    ///
+    /// It also waits while the [loader](crate::quorum::Member::loader) of this node is more than about half a second behind the commits.
     ///
     /// It reserves nothing. If another thread fills the queue first, the append fails with `Retry`. Then wait
     /// here again, or use [`write`](Leadership::write).
@@ -34,6 +45,8 @@ impl Leadership {
     pub(super) async fn with_room<T>(&self, step: impl FnOnce(&mut Draft) -> T) -> Result<T, EngineError> {
         let (term, mut step) = (self.term(), step);
         loop {
+            self.wait_for_loader().await?;
+
             let attempt = self.with_draft(|draft| {
                 let room = draft.room(term);
                 Ok(if room.exists(term.log.ends()) { Break(step(draft)) } else { Continue((room, step)) })
@@ -46,5 +59,19 @@ impl Leadership {
             };
             term.wait_from(room.committed, |ends| room.exists(ends)).await?;
         }
+    }
+
+    async fn wait_for_loader(&self) -> Result<(), EngineError> {
+        let (log, goal) = (&self.term().log, *self.loader_goal().lock());
+        if log.rt().monotonic() < goal.at + LOADER_PERIOD {
+            return Ok(());
+        }
+
+        // A loader that has stopped never catches up. `Member::run` reports that.
+        let _ = Box::pin(self.unless_ended(self.member().loader().replayed(goal.committed))).await?;
+
+        let next = LoaderGoal { committed: log.high_watermark(), at: log.rt().monotonic() };
+        *self.loader_goal().lock() = next;
+        Ok(())
     }
 }

@@ -88,7 +88,7 @@ impl<'a> History<'a> {
                 options.uncommitted_records_max = 200;
                 options.queue_bytes_max = 12_000;
 
-                // Only a loader that reads from the disk needs simulated time, and so rests.
+                // A loader that reads from the disk needs simulated time, and so falls behind.
                 if seed % 4 >= 2 {
                     options.tail_cache_bytes_max = 0;
                 }

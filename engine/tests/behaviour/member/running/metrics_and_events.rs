@@ -216,7 +216,7 @@ fn each_node_reports_an_upgrade_and_a_new_voter_once() {
         assert_eq!(voter_changes(&events, node), expected);
     }
 
-    let sets = events.of_node(NodeId(1)).filter(|event| event.contains_key("voter"));
+    let sets = events.of_node(NodeId(1)).filter(|event| event["message"].starts_with("a voter was"));
     let sets = Vec::from_iter(sets.map(|event| event["voters"].as_str()));
     assert_eq!(sets, ["[1, 2, 3]", "[1, 2, 3]", "[1, 2, 3]", "[1, 2, 3, 4]"]);
 
