@@ -10,6 +10,7 @@
 use crate::error::{Conflict, ReplayError};
 use crate::image::State;
 use crate::incomplete::{Incomplete, Missing};
+use crate::new_topics::NewTopic;
 use crate::nodes::{Broker, Controller};
 use crate::security::{Acl, DelegationToken, ScramCredential, ScramUser};
 use crate::settings::{ConfigResource, ConfigValue, Quota, QuotaEntity};
@@ -83,18 +84,18 @@ impl Draft {
     pub(crate) fn add_topic(
         &mut self,
         offset: i64,
-        topic: Topic,
+        new: NewTopic,
         partitions: usize,
     ) -> Result<(), ReplayError> {
-        match self.editor.check_new(&mut self.state.topics, &topic) {
+        match self.editor.check_new(&mut self.state.topics, &new) {
             Ok(()) => {
                 self.state.topics.partition_count += partitions;
-                self.editor.new.push(topic);
+                self.editor.new.push(new);
                 Ok(())
             }
             Err(conflict) => {
                 self.conflict(offset, conflict)?;
-                self.add_pages(offset, &topic)
+                self.add_pages(offset, &new.topic)
             }
         }
     }

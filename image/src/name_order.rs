@@ -14,9 +14,7 @@ pub(crate) fn name_order<'a>(count: usize, name_of: impl Fn(usize) -> &'a [u8]) 
     let mut rounds = vec![(0..count, 0)];
     while let Some((range, depth)) = rounds.pop() {
         let (mut start, part) = (range.start, &mut keys[range]);
-        if depth > 0 {
-            touch_all(&*part, |key| touch_bytes(name_of(index_of(*key))));
-        }
+        touch_all(&*part, |key| touch_bytes(name_of(index_of(*key))));
         for key in part.iter_mut() {
             let (rest, mut bytes) = (&name_of(index_of(*key))[depth..], [0; 16]);
             match rest.first_chunk::<ROUND_BYTES>() {

@@ -6,6 +6,7 @@
 use crate::config_packer::ConfigPacker;
 use crate::error::ReplayError;
 use crate::new_settings::NewSettings;
+use crate::new_topics::NewTopic;
 use crate::page::SLOTS;
 use crate::page_editor::PageEditor;
 use crate::partition::Partition;
@@ -52,7 +53,7 @@ pub(crate) enum Part {
     /// A new topic, and the partitions that follow it.
     Topic {
         offset: i64,
-        topic: Topic,
+        topic: NewTopic,
         partitions: usize,
     },
     /// Consecutive partitions of a topic, in a topic without a name.
@@ -196,7 +197,7 @@ impl BatchPacker {
         let Some(Group { offset, topic, is_new, partitions }) = self.group.take() else { return };
 
         if is_new {
-            self.parts.push(Part::Topic { offset, topic, partitions });
+            self.parts.push(Part::Topic { offset, topic: NewTopic::of(topic), partitions });
         } else if partitions > 0 {
             self.parts.push(Part::Partitions { offset, part: topic });
         }

@@ -3,7 +3,7 @@
 //! The page of the last PartitionRecord and new topics stay in the editor. `flush` must come before any other use of the topics.
 
 use crate::error::Conflict;
-use crate::new_topics::NewTopics;
+use crate::new_topics::{NewTopic, NewTopics};
 use crate::page::{Page, SLOTS};
 use crate::page_editor::PageEditor;
 use crate::partition::Partition;
@@ -45,18 +45,18 @@ impl TopicChanges<'_> {
 impl TopicEditor {
     pub(crate) fn create(&mut self, topics: &mut Topics, id: Uuid, name: &str) -> Result<(), Conflict> {
         let table = topics.table.get_or_insert_default();
-        let topic = Topic::new(id, name, editor_for(&mut self.page, Some(table)));
+        let topic = NewTopic::of(Topic::new(id, name, editor_for(&mut self.page, Some(table))));
         self.check_new(topics, &topic).map(|()| self.new.push(topic))
     }
 
     /// Must come before a topic is added to `new`.
-    pub(crate) fn check_new(&mut self, topics: &mut Topics, topic: &Topic) -> Result<(), Conflict> {
+    pub(crate) fn check_new(&mut self, topics: &mut Topics, topic: &NewTopic) -> Result<(), Conflict> {
         self.close_page(topics);
         if !self.new.claim(topic) {
             self.new.move_to(topics);
             self.new.claim(topic);
         }
-        if let Some(topic) = topics.by_id(topic.id()).or_else(|| topics.by_name(topic.name())) {
+        if let Some(topic) = topics.by_id(topic.id).or_else(|| topics.by_name(&topic.name)) {
             return Err(Conflict::TopicExists { name: topic.name().into(), id: topic.id() });
         }
         Ok(())

@@ -126,9 +126,8 @@ impl<V: Value> Trie<V> {
         }
     }
 
-    /// Adds values whose ids are new and differ from each other.
-    pub(crate) fn insert_all(&mut self, values: Vec<V>) {
-        let mut values = Vec::from_iter(values.into_iter().map(|value| (value.id(), value)));
+    /// Adds values with their ids, which are new and differ from each other.
+    pub(crate) fn insert_all(&mut self, mut values: Vec<(Uuid, V)>) {
         values.sort_unstable_by_key(|(id, _)| *id);
         self.len += values.len();
 

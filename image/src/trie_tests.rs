@@ -76,7 +76,7 @@ fn random_changes_have_the_results_of_a_plain_map_and_leave_earlier_tries_alone(
 
         let mut plain = Plain::from_iter(ids[..rng.usize(..ids.len())].iter().map(|id| (*id, Item(*id, 0))));
         let (mut trie, mut earlier) = (Trie::default(), Vec::new());
-        trie.insert_all(plain.values().rev().cloned().collect());
+        trie.insert_all(plain.clone().into_iter().rev().collect());
 
         for step in 1..12 * ids.len() {
             // The trie becomes empty in the middle.
@@ -90,7 +90,7 @@ fn random_changes_have_the_results_of_a_plain_map_and_leave_earlier_tries_alone(
                 *trie.get_mut(id).unwrap() = item;
             } else {
                 assert_eq!(trie.get_mut(id), None);
-                trie.insert_all(vec![item]);
+                trie.insert_all(vec![(id, item)]);
             }
             assert_eq!((trie.len(), trie.get(id)), (plain.len(), plain.get(&id)));
 
@@ -117,10 +117,10 @@ fn the_difference_after_one_change_visits_few_values() {
     for kind in 0..2 {
         let ids = ids(&mut Rng::with_seed(1), kind, 100_000);
         let mut before = Trie::default();
-        before.insert_all(ids[1..].iter().map(|id| Item(*id, 0)).collect());
+        before.insert_all(ids[1..].iter().map(|id| (*id, Item(*id, 0))).collect());
 
         let mut after = before.clone();
-        after.insert_all(vec![Item(ids[0], 0)]);
+        after.insert_all(vec![(ids[0], Item(ids[0], 0))]);
         after.get_mut(ids[70_000]).unwrap().1 = 1;
         after.remove(ids[90_000]);
 
