@@ -28,7 +28,7 @@ struct Cluster {
 }
 
 /// What a broker that fails or returns changes in one of its partitions.
-pub(crate) struct Change {
+pub(crate) struct PartitionUpdate {
     /// The changes of one group follow each other in a log.
     group: i32,
     isr: Option<ArrayBuf<i32>>,
@@ -121,23 +121,23 @@ pub fn failing_brokers(image: &Image, changes: usize) -> Vec<u8> {
 }
 
 /// Removes the broker from the in-sync replicas, and moves the leader away from it.
-pub(crate) fn fence(broker: i32, partition: &Partition<'_>) -> Option<Change> {
+pub(crate) fn fence(broker: i32, partition: &Partition<'_>) -> Option<PartitionUpdate> {
     let isr = list(partition.isr.iter().filter(|id| *id != broker));
     let leader = (partition.leader == broker).then(|| isr.array().get(0).unwrap_or(-1));
-    partition.isr.contains(broker).then_some(Change { group: 0, isr: Some(isr), leader })
+    partition.isr.contains(broker).then_some(PartitionUpdate { group: 0, isr: Some(isr), leader })
 }
 
 /// Adds the fenced broker to the in-sync replicas.
-pub(crate) fn join(broker: i32, partition: &Partition<'_>) -> Option<Change> {
+pub(crate) fn join(broker: i32, partition: &Partition<'_>) -> Option<PartitionUpdate> {
     let isr = list(partition.isr.iter().chain([broker]));
     let leader = (partition.leader == -1).then_some(broker);
-    Some(Change { group: partition.leader, isr: Some(isr), leader })
+    Some(PartitionUpdate { group: partition.leader, isr: Some(isr), leader })
 }
 
 /// Makes the broker the leader if it is the first replica.
-pub(crate) fn prefer(broker: i32, partition: &Partition<'_>) -> Option<Change> {
+pub(crate) fn prefer(broker: i32, partition: &Partition<'_>) -> Option<PartitionUpdate> {
     let is_due = partition.replicas.get(0) == Some(broker) && partition.leader != broker;
-    is_due.then_some(Change { group: 0, isr: None, leader: Some(broker) })
+    is_due.then_some(PartitionUpdate { group: 0, isr: None, leader: Some(broker) })
 }
 
 fn encoded(record: PartitionChangeRecord<'_>) -> Vec<u8> {
@@ -150,7 +150,7 @@ fn list<T: Element<'static, At<'static> = T>>(items: impl IntoIterator<Item = T>
     ArrayBuf::of(items).expect("a short list")
 }
 
-impl Change {
+impl PartitionUpdate {
     pub(crate) fn record(&self, topic_id: Uuid, partition_id: i32) -> PartitionChangeRecord<'_> {
         let unchanged = PartitionChangeRecord { topic_id, partition_id, ..Default::default() };
         let (isr, leader) = (self.isr.as_ref().map(ArrayBuf::array), self.leader.unwrap_or(unchanged.leader));

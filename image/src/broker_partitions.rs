@@ -42,6 +42,7 @@ impl Image {
     ///
     /// So a broker can keep its partitions by name, also if a topic was deleted and created again. It begins with
     /// `Image::default()`, and may skip images. If one image was replayed from the other, the parts that they share are not visited.
+    /// The call compares the images, and the iterator only unpacks the partitions.
     ///
     /// Each change of a partition counts, also one of its in-sync replicas. A new election has another
     /// [`leader_epoch`](Partition::leader_epoch). A topic whose id has another name now counts as deleted and created.
@@ -52,26 +53,7 @@ impl Image {
         after: &'a Image,
         broker: i32,
     ) -> impl Iterator<Item = BrokerChange<'a>> + Send {
-        let (mut lost, mut changed) = (Vec::new(), Vec::new());
-        for both in self.topics().unshared(after.topics()) {
-            let mut compare = |topics: Change<&'a Topic>| {
-                for (number, pages) in topics.pages() {
-                    let unequal = pages.unequal_slots();
-                    let slots = pages.map(|page| page.slots_of(broker, unequal));
-                    let (had, has) = (slots.before.unwrap_or(0), slots.after.unwrap_or(0));
-
-                    lost.extend(Found::of(topics.before, number, pages, had & !has));
-                    changed.extend(Found::of(topics.after, number, pages, has));
-                }
-            };
-
-            if both.keeps_name() {
-                compare(both);
-            } else {
-                compare(Change { after: None, ..both });
-                compare(Change { before: None, ..both });
-            }
-        }
+        let [lost, changed] = changed_slots(self, after, broker);
 
         let lost = lost.into_iter().flat_map(|found| {
             found.partitions_in(found.pages.before).map(move |old| BrokerChange::Lost(found.topic, old))
@@ -94,20 +76,50 @@ impl Image {
 
 /// Some slots of a page that has changed.
 #[derive(Clone, Copy)]
-struct Found<'a> {
+struct ChangedSlots<'a> {
     topic: &'a Topic,
     number: i32,
     pages: Change<Page<'a>>,
     slots: u64,
 }
 
-impl<'a> Found<'a> {
+impl<'a> ChangedSlots<'a> {
     /// `None` without a slot.
-    fn of(topic: Option<&'a Topic>, number: i32, pages: Change<Page<'a>>, slots: u64) -> Option<Found<'a>> {
-        topic.filter(|_| slots != 0).map(|topic| Found { topic, number, pages, slots })
+    fn of(
+        topic: Option<&'a Topic>,
+        number: i32,
+        pages: Change<Page<'a>>,
+        slots: u64,
+    ) -> Option<ChangedSlots<'a>> {
+        topic.filter(|_| slots != 0).map(|topic| ChangedSlots { topic, number, pages, slots })
     }
 
     fn partitions_in(self, page: Option<Page<'a>>) -> impl Iterator<Item = Partition<'a>> {
         page.expect("the slots are from this page").partitions_in(self.number, self.slots)
     }
+}
+
+/// The slots that the broker has lost, and those that it has and that may have changed.
+fn changed_slots<'a>(before: &'a Image, after: &'a Image, broker: i32) -> [Vec<ChangedSlots<'a>>; 2] {
+    let (mut lost, mut changed) = (Vec::new(), Vec::new());
+    for both in before.topics().unshared(after.topics()) {
+        let mut compare = |topics: Change<&'a Topic>| {
+            for (number, pages) in topics.pages() {
+                let unequal = pages.unequal_slots();
+                let slots = pages.map(|page| page.slots_of(broker, unequal));
+                let (had, has) = (slots.before.unwrap_or(0), slots.after.unwrap_or(0));
+
+                lost.extend(ChangedSlots::of(topics.before, number, pages, had & !has));
+                changed.extend(ChangedSlots::of(topics.after, number, pages, has));
+            }
+        };
+
+        if both.keeps_name() {
+            compare(both);
+        } else {
+            compare(Change { after: None, ..both });
+            compare(Change { before: None, ..both });
+        }
+    }
+    [lost, changed]
 }

@@ -91,6 +91,7 @@ impl Editor {
         undo: Option<&mut Undo>,
         rules: &mut dyn FnMut(&Image, &MetadataRecord<'_>) -> Result<(), String>,
     ) -> Result<(), Refused> {
+        // `with_change` would copy each change for the rules, which takes as long as to apply it.
         let (short, decoded);
         let record = if let Some(change) = PartitionChangeRecord::decode_isr_and_leader(value) {
             short = MetadataRecord::PartitionChange(change);

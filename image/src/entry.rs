@@ -224,6 +224,7 @@ pub(crate) fn change_short(
     Some(ShortChange { head, isr })
 }
 
+/// As a comparison with [`PartitionChangeRecord::isr_and_leader`], whose `memcmp` of the unknown tags takes longer than a change.
 #[inline(always)]
 fn is_isr_and_leader(record: &PartitionChangeRecord<'_>) -> bool {
     matches!(

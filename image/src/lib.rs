@@ -35,6 +35,7 @@ mod new_topics;
 mod nodes;
 mod pack;
 mod page;
+mod page_difference;
 mod page_editor;
 mod partition;
 mod prefetch;

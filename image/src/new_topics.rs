@@ -1,7 +1,7 @@
 //! New topics that are not in the trees yet.
 //!
-//! A snapshot has its topics in hash order. Inserted one by one, each of them misses the cache at every level of two trees, and
-//! ten times as many topics take twenty times as long. So they are collected here, and the trees are built from sorted lists.
+//! A snapshot has its topics in hash order. Inserted one by one, each of them misses the cache at every level of the trie of ids and
+//! the tree of names. So they are collected here, and both are built from sorted lists.
 
 use crate::name_order::name_order;
 use crate::topics::{Topic, Topics};
@@ -61,7 +61,8 @@ impl NewTopics {
         let NewTopics { topics, mut names, .. } = std::mem::take(self);
         let count = trees.len() + topics.len();
 
-        let order = name_order(names.len(), |index| names[index].as_deref().unwrap_or_default().as_bytes());
+        let order =
+            name_order(names.len(), |index| names[index].as_deref().expect("none is taken yet").as_bytes());
         let entry = |index: usize| (names[index].take().expect("each index comes once"), topics[index].0);
         trees.ids.insert_sorted(order.len(), order.into_iter().map(entry));
 

@@ -4,7 +4,6 @@
 //! An end has two bytes, or four in a page that is too large for that. What an entry means is in `entry.rs`.
 
 use crate::entry::{has_replica, unpack, unpack_short};
-use crate::map::Change;
 use crate::partition::Partition;
 use kraftlog_codecs::metadata::CodeReader;
 use std::ops::Range;
@@ -89,6 +88,12 @@ impl<'a> Page<'a> {
         each_slot(slots).filter_map(move |slot| self.get(number * SLOTS + slot))
     }
 
+    /// True if the codes of both pages have the same meaning.
+    #[inline(always)]
+    pub(crate) fn has_table_of(self, other: Page<'_>) -> bool {
+        Arc::ptr_eq(self.reader.table(), other.reader.table())
+    }
+
     /// Where the entry of a partition is.
     #[inline(always)]
     pub(crate) fn place(self, id: i32) -> Option<Range<usize>> {
@@ -104,45 +109,6 @@ impl<'a> Page<'a> {
         } else {
             Ends::Large(last(4).as_chunks().0)
         }
-    }
-}
-
-impl Change<Page<'_>> {
-    /// One bit for each slot whose packed form is not the same in both pages. The partitions can still be equal, because one
-    /// partition has several forms, and the codes of two tables cannot be compared.
-    pub(crate) fn unequal_slots(self) -> u64 {
-        let used = self.iter().fold(0, |used, page| used | page.used);
-        let (Some(one), Some(other)) = (self.before, self.after) else { return used };
-        if !Arc::ptr_eq(one.reader.table(), other.reader.table()) {
-            return used;
-        }
-        if std::ptr::eq(one.bytes, other.bytes) {
-            return 0;
-        }
-
-        let ends = one.ends();
-        if one.used != other.used || ends != other.ends() {
-            let unequal = each_slot(used).filter(|slot| one.entry(*slot) != other.entry(*slot));
-            return unequal.fold(0, |slots, slot| slots | bit(slot));
-        }
-
-        // Most changes move no entry. One pass over all bytes is then faster than a comparison for each entry.
-        let (mut unequal, mut next) = (0, next_difference(one.bytes, other.bytes, 0));
-        for (index, slot) in each_slot(used).enumerate() {
-            let Some(at) = next else { break };
-            if at < ends.get(index) {
-                unequal |= bit(slot);
-                next = next_difference(one.bytes, other.bytes, ends.get(index));
-            }
-        }
-        unequal
-    }
-}
-
-impl PartialEq for Page<'_> {
-    fn eq(&self, other: &Self) -> bool {
-        let pages = Change { before: Some(*self), after: Some(*other) };
-        each_slot(pages.unequal_slots()).all(|slot| self.get(slot) == other.get(slot))
     }
 }
 
@@ -198,23 +164,6 @@ pub(crate) fn each_slot(mut slots: u64) -> impl Iterator<Item = i32> {
         slots &= slots.checked_sub(1)?;
         Some(slot)
     })
-}
-
-/// The first place from `start` on at which two slices of one length differ.
-#[inline(always)]
-fn next_difference(one: &[u8], other: &[u8], start: usize) -> Option<usize> {
-    const CHUNK: usize = 16;
-    let chunks = one[start..].as_chunks::<CHUNK>().0.iter().zip(other[start..].as_chunks().0);
-
-    let mut at = start;
-    for (one, other) in chunks {
-        let bits = u128::from_le_bytes(*one) ^ u128::from_le_bytes(*other);
-        if bits != 0 {
-            return Some(at + (bits.trailing_zeros() / u8::BITS) as usize);
-        }
-        at += CHUNK;
-    }
-    (at..one.len()).find(|at| one[*at] != other[*at])
 }
 
 /// The index for the entry of a partition, and whether the entry exists.

@@ -170,6 +170,6 @@ impl PageEditor {
     }
 
     fn assert_table_of(&self, page: Page<'_>) {
-        assert!(Arc::ptr_eq(page.reader.table(), self.table()), "all pages of an image have one table");
+        assert!(page.has_table_of(self.empty_page()), "all pages of an image have one table");
     }
 }

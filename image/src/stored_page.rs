@@ -38,13 +38,13 @@ impl<E: Clone> StoredPage<E> {
 
     /// Copies the page if another image has it, too.
     pub(crate) fn extra_mut(&mut self) -> &mut E {
-        &mut self.unshared().header.extra
+        &mut self.make_mut().header.extra
     }
 
     /// Copies the page if another image has it, too.
     #[inline(always)]
     pub(crate) fn bytes_mut(&mut self) -> &mut [u8] {
-        &mut self.unshared().slice
+        &mut self.make_mut().slice
     }
 
     #[inline(always)]
@@ -71,7 +71,7 @@ impl<E: Clone> StoredPage<E> {
     }
 
     #[inline(always)]
-    fn unshared(&mut self) -> &mut HeaderSlice<Header<E>, [u8]> {
+    fn make_mut(&mut self) -> &mut HeaderSlice<Header<E>, [u8]> {
         if !self.0.is_unique() {
             *self = StoredPage::new(self.page(), self.extra().clone());
         }

@@ -1,7 +1,7 @@
 //! The topics, pages, and partitions in which two images may differ.
 //!
 //! Each step leaves out what it can prove equal without unpacking: first shared nodes of the trie, then shared pages, then
-//! entries with equal bytes. So the cost is that of the changes, if one image was replayed from the other.
+//! entries with equal bytes (`page_difference.rs`). So the cost is that of the changes, if one image was replayed from the other.
 
 use crate::group::{Group, boxed};
 use crate::map::Change;
@@ -16,7 +16,7 @@ use std::sync::Arc;
 pub(crate) struct DifferentPartitions<'a> {
     number: i32,
     pages: Change<Page<'a>>,
-    /// Those of these pages that follow, and may differ.
+    /// The slots of `pages` that may differ, and are not compared yet.
     slots: u64,
     later: Option<LaterPages<'a>>,
 }
@@ -78,7 +78,7 @@ impl<'a> Iterator for DifferentPartitions<'a> {
     }
 }
 
-/// To move two partitions takes longer than to unpack them. The compiler writes those of the usual form directly into the box.
+/// Copying two `Partition` values costs more than unpacking them. The compiler writes those of the usual form directly into the box.
 #[inline(always)]
 fn unpack_both(pages: Change<Page<'_>>, id: i32) -> Box<Change<Partition<'_>>> {
     if let (Some(before), Some(after)) = (pages.before, pages.after)

@@ -35,7 +35,7 @@ impl TopicChanges<'_> {
         self.0.as_ref()?.0.entry(id)
     }
 
-    /// Gives a partition an [`entry`](Self::entry) back that it had.
+    /// Restores an earlier [`entry`](Self::entry) of a partition.
     pub(crate) fn restore(&mut self, id: i32, entry: &[u8]) {
         let (topic, editor) = self.0.as_mut().expect("a change removes no topic");
         topic.restore(editor, id, entry);

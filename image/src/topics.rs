@@ -30,12 +30,12 @@ pub struct Topics {
 #[derive(Clone, PartialEq, Eq)]
 pub struct Topic {
     /// Page 0, which may be empty. Most topics have no other, and so need no tree.
-    first: StoredPage<Rest>,
+    first: StoredPage<TopicHeader>,
 }
 
 /// All of a topic except its first page.
 #[derive(Clone, PartialEq, Eq)]
-struct Rest {
+struct TopicHeader {
     id: Uuid,
     name: Arc<str>,
     /// By their numbers.
@@ -72,7 +72,7 @@ impl Topics {
     /// Reads what changes in place of one window of partitions will need, as [`prefetch`](crate::prefetch) does.
     pub(crate) fn touch(&self, partitions: impl Iterator<Item = (Uuid, i32)>) {
         let mut ids = [0; WINDOW];
-        let topics = self.by_id.touch_window(partitions.zip(&mut ids).map(|((topic_id, id), place)| {
+        let topics = self.by_id.search_window(partitions.zip(&mut ids).map(|((topic_id, id), place)| {
             *place = id;
             topic_id
         }));
@@ -84,7 +84,7 @@ impl Topics {
 
     /// Reads what copies of one window of topics will need. A copy also counts a reference to the name.
     pub(crate) fn touch_for_copies(&self, ids: impl Iterator<Item = Uuid>) {
-        let topics = self.by_id.touch_window(ids);
+        let topics = self.by_id.search_window(ids);
         touch_all(topics.into_iter().flatten(), Topic::touch_whole);
         touch_all(topics.into_iter().flatten(), |topic| Arc::strong_count(topic.shared_name()));
     }
@@ -129,7 +129,7 @@ impl Topic {
 
     /// The partitions in the order of their numbers.
     pub fn partitions(&self) -> impl Iterator<Item = Partition<'_>> {
-        self.partitions_by_page()
+        self.partition_iter()
     }
 
     /// The number of partitions.
@@ -146,8 +146,8 @@ impl Topic {
 impl Topic {
     /// A topic without partitions.
     pub(crate) fn new(id: Uuid, name: &str, editor: &PageEditor) -> Topic {
-        let rest = Rest { id, name: name.into(), later: Tree::default() };
-        Topic { first: StoredPage::new(editor.empty_page(), rest) }
+        let header = TopicHeader { id, name: name.into(), later: Tree::default() };
+        Topic { first: StoredPage::new(editor.empty_page(), header) }
     }
 
     #[inline(always)]
@@ -180,7 +180,7 @@ impl Topic {
         first.into_iter().chain(self.later_pages().iter().map(|(number, page)| (*number, page.page())))
     }
 
-    pub(crate) fn partitions_by_page(&self) -> Partitions<'_> {
+    pub(crate) fn partition_iter(&self) -> Partitions<'_> {
         Partitions { page: Some(self.first_page().iter(0)), later: self.later_pages().iter() }
     }
 
@@ -190,9 +190,13 @@ impl Topic {
         self.page(id.div_euclid(SLOTS))?.entry(id)
     }
 
-    /// Returns how many partitions the page has in addition to the one that it replaces.
+    /// Returns the number of added partitions.
     pub(crate) fn set_page(&mut self, number: i32, page: Page<'_>) -> usize {
-        let added = page.len() - self.page(number).map_or(0, Page::len);
+        let old = self.page(number).map_or(0, |old| old.used);
+        assert!(page.used != 0 && old & !page.used == 0, "a page has partitions, and loses none");
+        assert!(page.has_table_of(self.first_page()), "all pages of an image have one table");
+
+        let added = (page.used & !old).count_ones() as usize;
         if number == 0 {
             self.first.replace(page);
         } else {
@@ -217,7 +221,7 @@ impl Topic {
         }
     }
 
-    /// Gives a partition an [`entry`](Self::entry) back that it had.
+    /// Restores an earlier [`entry`](Self::entry) of a partition.
     pub(crate) fn restore(&mut self, editor: &mut PageEditor, id: i32, entry: &[u8]) {
         match id.div_euclid(SLOTS) {
             0 => editor.restore(&mut self.first, id, entry),

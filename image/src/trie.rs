@@ -82,7 +82,7 @@ impl<V: Value> Trie<V> {
 
     /// For [`prefetch`](crate::prefetch): where the searches for the first [`WINDOW`] ids end. For an unknown id, that can be the
     /// value of another one. All searches descend together, so they wait for the memory of a level at the same time.
-    pub(crate) fn touch_window(&self, window: impl Iterator<Item = Uuid>) -> [Option<&V>; WINDOW] {
+    pub(crate) fn search_window(&self, window: impl Iterator<Item = Uuid>) -> [Option<&V>; WINDOW] {
         let mut values = [None; WINDOW];
         let Some(root) = &self.root else { return values };
 
@@ -109,7 +109,7 @@ impl<V: Value> Trie<V> {
                 }
             }
             touch_all(searches[..count].iter().zip(parents), |((_, node), parent)| {
-                node.touch_itself() ^ parent.map_or(0, Arc::count)
+                node.touch_tag() ^ parent.map_or(0, Arc::count)
             });
         }
         values
@@ -171,25 +171,24 @@ impl<V: Value> Node<V> {
 
     /// For [`prefetch`](crate::prefetch): the count of references, after which the value or the children begin.
     #[inline(always)]
-    fn touch(&self) -> usize {
+    fn touch_count(&self) -> usize {
         match self {
             Node::Value(value) => value.touch_count(),
             Node::Branch(branch) => Arc::count(&branch.children),
         }
     }
 
-    /// For [`prefetch`](crate::prefetch): each cache line of the children, which is larger than two of them.
+    /// For [`prefetch`](crate::prefetch): every second child, because a cache line holds at least two.
     #[inline(always)]
     pub(crate) fn touch_children(&self) -> usize {
         let Node::Branch(branch) = self else { return 0 };
         // A fixed number of steps needs no branch.
-        (0..=8).fold(0, |all, pair| {
-            all ^ branch.children[(2 * pair).min(branch.children.len() - 1)].touch_itself()
-        })
+        (0..=8)
+            .fold(0, |all, pair| all ^ branch.children[(2 * pair).min(branch.children.len() - 1)].touch_tag())
     }
 
     #[inline(always)]
-    fn touch_itself(&self) -> usize {
+    fn touch_tag(&self) -> usize {
         usize::from(matches!(self, Node::Value(_)))
     }
 
@@ -218,7 +217,7 @@ impl<V: Value> Node<V> {
             node = branch.child_mut(branch.index_of(id).expect("the nearest id has this digit"));
         }
 
-        let (used, others) = node.split_at(place, || nearest);
+        let (used, others) = node.as_branch_at(place, || nearest);
         let (before, after) = others.split_at(rank(used, bit(id, place)));
         let children = before.iter().cloned().chain([Node::Value(value)]).chain(after.iter().cloned());
         *node = Node::Branch(Branch { place, used: used | bit(id, place), children: children.collect() });
@@ -226,7 +225,7 @@ impl<V: Value> Node<V> {
 
     /// The bits and the children that this node would have as a branch for the digit at `place`, which must not be after its own.
     #[inline(always)]
-    pub(crate) fn split_at(&self, place: u8, own_id: impl FnOnce() -> Uuid) -> (u16, &[Node<V>]) {
+    pub(crate) fn as_branch_at(&self, place: u8, own_id: impl FnOnce() -> Uuid) -> (u16, &[Node<V>]) {
         match self {
             Node::Branch(branch) if branch.place == place => (branch.used, &branch.children),
             _ => (bit(own_id(), place), slice::from_ref(self)),
@@ -275,7 +274,7 @@ impl<V: Value> Branch<V> {
     #[inline(never)]
     fn copy_children(&mut self) {
         // Each clone increments a count, and would wait for one after the other.
-        touch_all(&*self.children, Node::touch);
+        touch_all(&*self.children, Node::touch_count);
         self.children = self.children.iter().cloned().collect();
     }
 }

@@ -63,16 +63,10 @@ impl<V: Value> Trie<V> {
 impl<'a, V: Value> Pair<'a, V> {
     /// Adds a pair for each value of the first digit in which any of the ids differ.
     fn split_into(self, rest: &mut Vec<Pair<'a, V>>) {
-        let any_id = |node: &Node<V>| node.nearest(Uuid::ZERO);
-        let mut place = self.nodes.into_iter().flatten().map(Node::place).min().expect("a pair has a node");
-        if let [Some(one), Some(other)] = self.nodes
-            && place > self.depth
-        {
-            place = place.min(shared_digits(any_id(one), any_id(other)));
-        }
-
-        let mut sides =
-            self.nodes.map(|node| node.map_or((0, &[][..]), |node| node.split_at(place, || any_id(node))));
+        let place = self.first_different_digit();
+        let mut sides = self
+            .nodes
+            .map(|node| node.map_or((0, &[][..]), |node| node.as_branch_at(place, || any_id(node))));
         let first_new = rest.len();
 
         while let Some(digit) = (sides[0].0 | sides[1].0).checked_ilog2() {
@@ -87,6 +81,21 @@ impl<'a, V: Value> Pair<'a, V> {
         }
         touch_all(rest[first_new..].iter().flat_map(|pair| pair.nodes).flatten(), Node::touch_children);
     }
+
+    fn first_different_digit(&self) -> u8 {
+        let place = self.nodes.into_iter().flatten().map(Node::place).min().expect("a pair has a node");
+        match self.nodes {
+            // Both nodes skip some digits, and only an id tells whether those are the same.
+            [Some(one), Some(other)] if place > self.depth => {
+                place.min(shared_digits(any_id(one), any_id(other)))
+            }
+            _ => place,
+        }
+    }
+}
+
+fn any_id<V: Value>(node: &Node<V>) -> Uuid {
+    node.nearest(Uuid::ZERO)
 }
 
 #[inline(always)]

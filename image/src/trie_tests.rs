@@ -103,7 +103,7 @@ fn random_changes_have_the_results_of_a_plain_map_and_leave_earlier_tries_alone(
             assert!(trie.root.iter().flat_map(check).eq(plain.keys().copied()));
             assert!(trie.iter().eq(plain.values()));
 
-            for (id, found) in ids.iter().zip(trie.touch_window(ids.iter().copied())) {
+            for (id, found) in ids.iter().zip(trie.search_window(ids.iter().copied())) {
                 assert_eq!(found.filter(|item| item.0 == *id), plain.get(id));
             }
             check_pair(kept, &earlier[index.saturating_sub(1)]);

@@ -75,7 +75,9 @@ impl WaitingChanges {
                 [_, None, ..] => {}
                 _ => topics.touch_for_copies(window.iter().flatten().map(|of_topic| of_topic[0].topic_id)),
             }
-            touch_all(window.into_iter().flatten().flatten(), |change| touch_bytes(bytes_of(change)));
+            let first_changes =
+                window.into_iter().flatten().flat_map(|of_topic| of_topic.iter().take(WINDOW));
+            touch_all(first_changes, |change| touch_bytes(bytes_of(change)));
 
             for of_topic in window.into_iter().flatten() {
                 let mut topic = editor.changes_of(topics, of_topic[0].topic_id);

@@ -186,7 +186,7 @@ fn topics(topics: &Topics, form: PartitionForm) -> Group<'_> {
         open = topics
             .next()
             .inspect(|topic| records::topic(topic, out))
-            .map(|topic| (topic.id(), topic.partitions_by_page()));
+            .map(|topic| (topic.id(), topic.partition_iter()));
         open.is_some()
     })
 }

@@ -7,7 +7,7 @@
 use super::reader::BROKER;
 use super::{Quorum, Reader, Row, Way, config, format_node};
 use crate::clock::{self, Spent};
-use crate::cluster::{self, Change};
+use crate::cluster::{self, PartitionUpdate};
 use crate::place::must;
 use kraftlog::image::Partition;
 use kraftlog::prelude::*;
@@ -86,7 +86,7 @@ impl Fencing {
     async fn change_partitions(
         &self,
         fenced: Option<i8>,
-        step: fn(i32, &Partition<'_>) -> Option<Change>,
+        step: fn(i32, &Partition<'_>) -> Option<PartitionUpdate>,
     ) -> usize {
         let broker_id = BROKER.0;
         let decided = self.quorum.leadership.write(|image, records| {

@@ -87,6 +87,12 @@ impl Place {
         self.part().join(format!("{base:020}.log"))
     }
 
+    /// Limits the bytes that a simulated disk can store.
+    pub fn set_capacity(&self, bytes: u64) {
+        let Ground::Sim(machine) = &*self.ground else { panic!("the disk is not simulated") };
+        machine.disk().set_capacity(Some(bytes));
+    }
+
     // ---- running something
 
     /// Runs a future to its end. On a simulated machine nothing runs but in here.

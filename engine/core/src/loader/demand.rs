@@ -1,14 +1,15 @@
 //! When the loader makes its next image.
 //!
 //! A published image is shared, so the next one copies each node that it changes. One image for a thousand
-//! commits costs much less than a thousand images, also for a reader that compares them. So each image must be paid for with
-//! `TIME_PER_IMAGE`, in which the loader has waited for commits. At low rates it has, and it never rests. Under load it rests
-//! after each image, and commits do not wake it meanwhile. How long depends on who asks:
+//! commits costs much less than a thousand images, also for a reader that compares them.
+//!
+//! The loader is *under load* if it has been idle for less than `IMAGE_PERIOD` for each batch. Only then does it rest after an image.
+//! Commits do not wake it during a rest, whose length depends on who asks:
 //!
 //! | who asks | the rest ends |
 //! | --- | --- |
 //! | a call that needs a certain offset, such as `wait_for` | at once |
-//! | a reader of whatever is newest, such as `next` | `TIME_PER_IMAGE` after the loader has begun its last wait |
+//! | a reader of whatever is newest, such as `next` | `IMAGE_PERIOD` after the work on the last image began |
 //! | nobody | after `REST_MAX` |
 
 use crate::sync::queue::Queue;
@@ -19,10 +20,10 @@ use std::pin::pin;
 use std::time::Duration;
 
 /// The documentation of `Loader` promises these two.
-const TIME_PER_IMAGE: Duration = Duration::from_millis(4);
+const IMAGE_PERIOD: Duration = Duration::from_millis(4);
 const REST_MAX: Duration = Duration::from_millis(100);
-/// Earlier waits count up to this time. So a few commits that meet by chance cause no rest.
-const CREDIT_MAX: Duration = Duration::from_millis(50);
+/// So a dozen commits that meet by chance are no load.
+const SPARE_IDLE_MAX: Duration = Duration::from_millis(50);
 
 /// Who has asked for an image since the last rest.
 pub(super) struct Demand {
@@ -30,12 +31,12 @@ pub(super) struct Demand {
     soon: Queue<()>,
 }
 
-/// The account of the loader's waits. Its arguments are times of the monotonic clock.
+/// Tells whether the loader is under load. It is a token bucket: idle time fills it, and each batch takes from it.
 pub(super) struct Pace {
-    /// Time of waits that no image has used.
-    credit: Duration,
-    is_working: bool,
-    /// When the work or the wait has begun.
+    spare_idle: Duration,
+    /// Those since the last image.
+    batches: u32,
+    /// When the first of them came. Without any, when the last image was made.
     since: Duration,
 }
 
@@ -67,34 +68,35 @@ impl Demand {
 }
 
 impl Pace {
-    pub(super) fn new(now: Duration) -> Pace {
-        Pace { credit: CREDIT_MAX, is_working: false, since: now }
+    pub(super) fn new(rt: &dyn Rt) -> Pace {
+        Pace { spare_idle: SPARE_IDLE_MAX, batches: 0, since: rt.monotonic() }
     }
 
-    pub(super) fn is_working(&self) -> bool {
-        self.is_working
+    /// Returns the number of batches since the last image, with this one.
+    pub(super) fn count_batch(&mut self, rt: &dyn Rt) -> u32 {
+        if self.batches == 0 {
+            let idle = self.begin_phase(rt);
+            self.spare_idle += idle;
+        }
+        self.batches = self.batches.saturating_add(1);
+        self.batches
     }
 
-    /// The first batch of an image has come.
-    pub(super) fn begin_work(&mut self, now: Duration) {
-        let credit = CREDIT_MAX.min(self.credit + now.saturating_sub(self.since));
-        *self = Pace { credit, is_working: true, since: now };
-    }
-
-    /// The image is made. Returns the shortest rest, if one is needed.
-    pub(super) fn end_work(&mut self, now: Duration) -> Option<Duration> {
-        if !std::mem::take(&mut self.is_working) {
+    /// To be called for each image. Under load, this is the shortest rest, which can be zero.
+    pub(super) fn rest_after_image(&mut self, rt: &dyn Rt) -> Option<Duration> {
+        if self.batches == 0 {
             return None;
         }
-        let missing = TIME_PER_IMAGE.saturating_sub(self.credit);
-        let worked = now.saturating_sub(self.since);
+        let worked = self.begin_phase(rt);
+        let left = self.spare_idle.checked_sub(IMAGE_PERIOD * std::mem::take(&mut self.batches));
 
-        (self.credit, self.since) = (self.credit.saturating_sub(TIME_PER_IMAGE), now);
-        (!missing.is_zero()).then(|| missing.saturating_sub(worked))
+        self.spare_idle = left.unwrap_or_default().min(SPARE_IDLE_MAX);
+        left.is_none().then(|| IMAGE_PERIOD.saturating_sub(worked))
     }
 
-    /// A rest earns no credit, so that a loader under steady load rests after each image.
-    pub(super) fn end_rest(&mut self, now: Duration) {
-        self.since = now;
+    /// Returns the time of the phase before.
+    fn begin_phase(&mut self, rt: &dyn Rt) -> Duration {
+        let now = rt.monotonic();
+        now.saturating_sub(std::mem::replace(&mut self.since, now))
     }
 }

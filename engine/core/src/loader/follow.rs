@@ -8,7 +8,7 @@ use super::error::LoadError;
 use super::load::load;
 use super::old_images::OldImages;
 use super::published::Published;
-use super::snapshots::{self, Pause};
+use super::snapshots;
 use super::state::State;
 use crate::contents::observed::Observed;
 use crate::log::handle::MetadataLog;
@@ -80,16 +80,15 @@ impl LoaderLane {
         // Under constant load, a replay may never catch up. So it is enough to reach what was committed
         // when the work on this image began. That part must be durable here, because a fence hides the rest.
         let mut goal = self.log.high_watermark();
-        let rt = self.log.rt();
-        let (mut pace, mut old_images) = (Pace::new(rt.monotonic()), OldImages::default());
+        let rt = &**self.log.rt();
+        let (mut pace, mut old_images) = (Pace::new(rt), OldImages::default());
         loop {
             let step = self.with_retries(async || self.next_step(&mut replay, &mut state).await).await?;
             let of_log = match &step {
                 Replayed::Batch(batch) => Some(batch.header()),
                 _ => None,
             };
-            if of_log.is_some() && !pace.is_working() {
-                pace.begin_work(rt.monotonic());
+            if of_log.is_some() && pace.count_batch(rt) == 1 {
                 old_images.free_unused();
                 goal = goal.max(self.log.ends().committed());
             }
@@ -108,14 +107,14 @@ impl LoaderLane {
             self.with_retries(async || self.store_cluster_id(&state).await).await?;
 
             // After a batch, the replay is sure to have another step, which ends `may_rest`.
-            let rest = pace.end_work(rt.monotonic()).filter(|_| of_log.is_some());
+            let rest = pace.rest_after_image(rt).filter(|_| of_log.is_some());
             let old = self.publish(&state, rest.is_some());
-            snapshots::begin_if_due(&self.log, &self.published, Pause::Keep);
+            snapshots::begin_if_due(&self.log, &self.published);
 
-            if of_log.is_some() {
-                old_images.push(old);
-            } else {
-                drop((old, std::mem::take(&mut old_images)));
+            // Without a batch, the loader may be idle for long, and must keep no old image meanwhile.
+            old_images.push(old);
+            if of_log.is_none() {
+                old_images = OldImages::default();
             }
 
             // Earlier images have left free memory in the heaps of many threads. The last one was dropped only now.
@@ -124,7 +123,6 @@ impl LoaderLane {
             }
             if let Some(at_least) = rest {
                 self.rest(at_least).await;
-                pace.end_rest(rt.monotonic());
             }
         }
     }
@@ -191,13 +189,13 @@ impl LoaderLane {
     async fn watch_the_time(&self) -> Infallible {
         let rt = self.log.rt();
         loop {
-            let pause_end = self.published.with(|published| published.pause_end);
+            let pause_end = self.published.with(|published| published.snapshot_pause.end);
             let pause_left = pause_end.checked_sub(rt.monotonic()).filter(|left| !left.is_zero());
 
             let next_pause =
-                self.published.wait(|published| (published.pause_end != pause_end).then_some(()));
+                self.published.wait(|published| (published.snapshot_pause.end != pause_end).then_some(()));
             select(rt.sleep(pause_left.unwrap_or(CHECK_EVERY)), pin!(next_pause)).await;
-            snapshots::begin_if_due(&self.log, &self.published, Pause::Keep);
+            snapshots::begin_if_due(&self.log, &self.published);
         }
     }
 
@@ -232,7 +230,7 @@ impl LoaderLane {
         Err(self.fence_after_panic().unwrap_or_else(|| LoadError::ClusterId(Arc::new(cause))))
     }
 
-    /// Returns the image before.
+    /// Returns the previous image, so that the caller decides who frees it.
     fn publish(&self, state: &State, may_rest: bool) -> Image {
         let end = snapshots::id_of(state.image()).end_offset;
         let voters =

@@ -4,7 +4,8 @@ use super::demand::Demand;
 use super::error::LoadError;
 use super::follow::{LANE, LoaderLane};
 use super::published::Published;
-use super::snapshots::{self, Pause, WantedBy, id_of};
+use super::snapshot_pause::SnapshotPause;
+use super::snapshots::{self, WantedBy, id_of};
 use super::status::LoaderStatus;
 use crate::bootstrap::ReplayedState;
 use crate::contents::observed::Observed;
@@ -23,9 +24,9 @@ use std::sync::Arc;
 /// Follows the committed log, publishes its images, and writes snapshots when they are [due](MetadataLog::snapshot_due). The log
 /// then removes old records by its retention. Nobody has to ask for images to keep this running.
 ///
-/// After a snapshot, it begins none for nine times as long as that one took, and for at most a minute. This delays a snapshot only in a
-/// burst of records. A restart directly after a burst replays the records of that time, too; [`finish_snapshots`](Loader::finish_snapshots)
-/// before the close avoids that.
+/// In a burst of records, snapshots get a tenth of the time: after one that took 1 s, the next one waits for 9 s. The pause is at most a
+/// minute, and shorter on a nearly full disk. A restart directly after a burst replays the records of that pause, too.
+/// [`finish_snapshots`](Loader::finish_snapshots) before the close writes the delayed snapshot.
 ///
 /// It stops when the log is closed, or soon after the last clone is dropped. Each clone keeps the log open. The directories of the
 /// node stay locked until the loader has stopped, and the next start in this process waits for that.
@@ -103,8 +104,10 @@ impl Loader {
     /// [`Image::differences`] tells what has changed, and [`Image::changes_for_broker`] what concerns one broker.
     /// `None` after the log is closed.
     ///
-    /// The loader publishes each commit at once, up to about 250 commits a second. Under more load, its images are 4 ms apart, or
-    /// as far as it needs to make one. [`wait_for`](Loader::wait_for) has no such delay.
+    /// The loader publishes each commit at once, up to 250 batches a second, and a dozen in a row. Under more load, its images are
+    /// 4 ms apart, or more if an image takes longer. [`wait_for`](Loader::wait_for) has no such delay.
+    ///
+    /// A close does not wait for the next image. If a reader must see the last commit, call `wait_for` before the close.
     ///
     /// # Errors
     /// Why the loader has stopped.
@@ -178,7 +181,8 @@ impl Loader {
 
         // None begins while that of an older image is being written.
         let _ = self.wait(|published| !published.is_writing).await;
-        snapshots::begin_if_due(&self.log, &self.published, Pause::Skip);
+        self.published.change_quietly(|published| published.snapshot_pause = SnapshotPause::default());
+        snapshots::begin_if_due(&self.log, &self.published);
         let _ = self.wait(|published| !published.is_writing).await;
     }
 

@@ -42,6 +42,7 @@ mod handle;
 mod load;
 mod old_images;
 mod published;
+mod snapshot_pause;
 mod snapshots;
 mod state;
 mod status;

@@ -7,7 +7,7 @@ use kraftlog_image::Image;
 use kraftlog_image::internal::is_shared;
 use std::collections::VecDeque;
 
-/// A reader has two images. Whoever keeps more of them frees them, too.
+/// A reader usually keeps two images. Beyond this limit, the reader frees the oldest one.
 const IMAGES_MAX: usize = 8;
 
 #[derive(Default)]
@@ -15,7 +15,7 @@ pub(super) struct OldImages(VecDeque<Image>);
 
 impl OldImages {
     pub(super) fn push(&mut self, image: Image) {
-        // An image is published again while a transaction is open. Two clones here would keep each other.
+        // An image is published again while a transaction is open. Two clones here would both look shared.
         self.0.retain(|kept| kept.provenance() != image.provenance());
         self.0.push_back(image);
         self.free_unused();

@@ -1,6 +1,7 @@
 //! What the lanes of a loader show to its handles.
 
 use super::error::LoadError;
+use super::snapshot_pause::SnapshotPause;
 use crate::bootstrap::ReplayedState;
 use crate::contents::observed::View;
 use crate::log::snapshot::write::Frozen;
@@ -28,8 +29,7 @@ pub(super) struct Published {
     pub(super) is_writing: bool,
     /// When the last write of a snapshot ended, and its result. One that the loader has put off does not count.
     pub(super) written: Option<(Duration, Result<Frozen, LoadError>)>,
-    /// Until this time, the loader's last snapshot delays its next one.
-    pub(super) pause_end: Duration,
+    pub(super) snapshot_pause: SnapshotPause,
     /// Why no more images follow.
     pub(super) ended: Option<LoadError>,
 }

@@ -5,12 +5,10 @@
 //! marker in its batch, but the loader sees it. If such a batch arrives later and begins with the marker, the
 //! next snapshot is due when the transaction has ended. The same holds for the one exception, a snapshot for a
 //! log that has lost all others.
-//!
-//! In a burst of records, the next snapshot is due before the last one is written. So the loader pauses after each one, for a
-//! multiple of the time that it took. At usual rates, the pause is over before the next snapshot is due.
 
 use super::error::LoadError;
 use super::published::Published;
+use super::snapshot_pause::SnapshotPause;
 use crate::contents::marks::Mark;
 use crate::contents::observed::Observed;
 use crate::lane::shared::snapshots::check_is_newer;
@@ -24,7 +22,7 @@ use crate::values::outcome::read::{Isolation, ReadError};
 use crate::values::snapshot::write_error::SnapshotWriteError;
 use crate::values::target::target;
 use kraftlog_image::Image;
-use kraftlog_io::Rt;
+use kraftlog_io::{Disk, Rt};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -32,17 +30,6 @@ use std::time::Duration;
 const CHUNK_BYTES_MAX: usize = 128 << 10;
 /// A snapshot that fails before it has a file is still due. Without a pause, each new image would try it again.
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(60);
-/// So the snapshots of a burst take a tenth of the time.
-const PAUSE_TO_WRITE_RATIO: u32 = 9;
-/// A disk that has hung for a while must not delay the next snapshot for long.
-const PAUSE_MAX: Duration = Duration::from_secs(60);
-
-/// What to do with a snapshot that is due during the pause after the last one.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Pause {
-    Keep,
-    Skip,
-}
 
 /// Who wants a snapshot.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -52,16 +39,16 @@ pub(super) enum WantedBy {
     Caller,
 }
 
-pub(super) fn begin_if_due(log: &MetadataLog, published: &Arc<Observed<Published>>, pause: Pause) {
-    let Published { image, replayed, written, begin_batch, pause_end, .. } = published.view();
-    let may_begin = pause == Pause::Skip || log.rt().monotonic() >= pause_end;
+pub(super) fn begin_if_due(log: &MetadataLog, published: &Arc<Observed<Published>>) {
+    let Published { image, replayed, written, begin_batch, snapshot_pause, .. } = published.view();
+    let bytes_min = snapshot_pause.due_bytes_min(log.rt().monotonic());
     let has_just_failed = match written {
         Some((at, Err(error))) => !is_put_off(&error) && log.rt().monotonic() < at + PAUSE_AFTER_FAILURE,
         _ => false,
     };
     if image.metadata_version().is_some()
         && replayed.open_transaction().is_none()
-        && ((may_begin && log.snapshot_due().is_some()) || is_end_of_newest(log, begin_batch))
+        && (log.snapshot_due_from(bytes_min).is_some() || is_end_of_newest(log, begin_batch))
         && log.latest_snapshot().is_none_or(|latest| latest.end_offset < id_of(&image).end_offset)
         && !has_just_failed
     {
@@ -71,8 +58,8 @@ pub(super) fn begin_if_due(log: &MetadataLog, published: &Arc<Observed<Published
 
 /// True if a snapshot is wanted, but none is being written.
 pub(super) fn is_waiting(log: &MetadataLog, published: &Published) -> bool {
-    let is_due = || log.rt().monotonic() >= published.pause_end && log.wants_snapshot();
-    !published.is_writing && (is_due() || is_end_of_newest(log, published.begin_batch))
+    let bytes_min = published.snapshot_pause.due_bytes_min(log.rt().monotonic());
+    !published.is_writing && (log.wants_snapshot(bytes_min) || is_end_of_newest(log, published.begin_batch))
 }
 
 /// Writes a snapshot whenever the log has lost its last one. Without it, no follower that is behind the log
@@ -118,11 +105,19 @@ pub(super) fn begin(
     if published.change_quietly(|published| std::mem::replace(&mut published.is_writing, true)) {
         return None;
     }
-    let (rt, since) = (Arc::clone(log.rt()), log.rt().monotonic());
-    let writing = Arc::new(Writing { published: Arc::clone(published), rt, since, wanted_by });
+    let writing = Arc::new(Writing { published: Arc::clone(published), rt: Arc::clone(log.rt()), wanted_by });
     let (answer, written) = oneshot();
     let (in_lane, lane_log, image) = (Arc::clone(&writing), log.for_lane(), image.clone());
-    let lane = async move |_, _| answer.send(in_lane.publish(write(&lane_log, &image).await));
+    let lane = async move |_, disk: Arc<dyn Disk>| {
+        let since = lane_log.rt().monotonic();
+        let result = write(&lane_log, &image).await;
+
+        if let (Ok(frozen), WantedBy::Loader) = (&result, wanted_by) {
+            let pause = pause_after(&lane_log, &*disk, frozen, since).await;
+            in_lane.published.change_quietly(|published| published.snapshot_pause = pause);
+        }
+        answer.send(in_lane.publish(result));
+    };
     let Err(cause) = log.shared().spawn_lane("kraftlog-image", lane) else { return Some(written) };
     let (answer, failed) = oneshot();
     answer.send(writing.publish(Err(cause.into())));
@@ -201,11 +196,18 @@ async fn write(log: &MetadataLog, image: &Image) -> Result<Frozen, LoadError> {
     Ok(writer.freeze().await?)
 }
 
+async fn pause_after(log: &MetadataLog, disk: &dyn Disk, frozen: &Frozen, since: Duration) -> SnapshotPause {
+    // Without this figure, there is no pause.
+    let free = disk.free_bytes(&log.shared().part_dir).await.unwrap_or(0);
+    let needed = frozen.bytes.saturating_add(log.options().disk_free_bytes_min);
+
+    SnapshotPause::after(since..log.rt().monotonic(), free.saturating_sub(needed))
+}
+
 /// No other snapshot begins while this exists.
 struct Writing {
     published: Arc<Observed<Published>>,
     rt: Arc<dyn Rt>,
-    since: Duration,
     wanted_by: WantedBy,
 }
 
@@ -217,15 +219,8 @@ impl Writing {
             }
             tracing::warn!(target: target!(), %error, reason = reason(&error), "the image was not written as a snapshot, so older records stay in the log");
         }
-
-        let now = self.rt.monotonic();
-        let pause = now.saturating_sub(self.since).saturating_mul(PAUSE_TO_WRITE_RATIO).min(PAUSE_MAX);
-        self.published.change_quietly(|published| {
-            published.written = Some((now, result.clone()));
-            if self.wanted_by == WantedBy::Loader && result.is_ok() {
-                published.pause_end = now + pause;
-            }
-        });
+        let written = Some((self.rt.monotonic(), result.clone()));
+        self.published.change_quietly(|published| published.written = written);
         result
     }
 }

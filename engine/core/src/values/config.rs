@@ -71,7 +71,7 @@ pub struct LogConfig {
     /// (`metadata.log.segment.ms`).
     pub segment_ms: i64,
     /// A new snapshot is [due](crate::MetadataLog::snapshot_due) after this many committed bytes
-    /// (`metadata.log.max.record.bytes.between.snapshots`).
+    /// (`metadata.log.max.record.bytes.between.snapshots`). In a burst of records, a `Loader` writes fewer snapshots.
     pub snapshot_every_bytes: u64,
     /// A new snapshot is due after this time, if there are new committed records
     /// (`metadata.log.max.snapshot.interval.ms`). 0: the time does not matter.

@@ -5,10 +5,12 @@ use super::images::{commit, topic};
 use crate::observability::{Events, events_of};
 use crate::support::records::{begin, end, version};
 use crate::support::{Place, each_seed, lead};
+use kraftlog::io::Op;
 use kraftlog::io::sim::Latency;
 use kraftlog::loader::{LoadError, Loader};
 use kraftlog::snapshot::SnapshotWriteError::InsideTransaction;
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
+use std::time::Duration;
 
 /// The log checks no records, like that of an observer.
 fn open(place: &Place, snapshot_every_bytes: u64) -> MetadataLog {
@@ -131,5 +133,19 @@ on_every_backend! {
         commit(&log, &[begin(), topic(2), end()]);
         assert_eq!(newest(place, &log, &loader), Some(first));
         log.close_blocking().unwrap();
+    }
+}
+
+#[test]
+fn the_pause_after_a_snapshot_does_not_delay_the_one_that_kafka_needs_after_a_transaction() {
+    let place = Place::simulated(1, Latency::Of(Op::Rename, 100_000, 100_000));
+    let log = open(&place, 1);
+    lead(&log, 1, 0);
+    let _loader = Loader::start_without_node(&log).unwrap();
+
+    for records in [vec![version(33)], vec![begin(), topic(1), end()]] {
+        commit(&log, &records);
+        place.run(place.rt.sleep(Duration::from_millis(150)));
+        assert_eq!(log.latest_snapshot().map(|id| id.end_offset), Some(log.ends().end));
     }
 }

@@ -22,18 +22,27 @@ impl MetadataLog {
     /// [`create_snapshot`](MetadataLog::create_snapshot). `None` while a snapshot is being written, and while the committed records
     /// end inside or directly before a metadata transaction.
     pub fn snapshot_due(&self) -> Option<Offset> {
-        self.snapshot_due_if(|contents, end| {
+        self.snapshot_due_from(0)
+    }
+
+    /// As [`snapshot_due`](MetadataLog::snapshot_due), but fewer bytes than these make none due.
+    pub(crate) fn snapshot_due_from(&self, bytes_min: u64) -> Option<Offset> {
+        self.snapshot_due_if(bytes_min, |contents, end| {
             !self.shared().config.check_records || contents.may_end_snapshot(end)
         })
     }
 
     /// True if a snapshot is due, or only waits for a gap between transactions.
     #[cfg(feature = "loader")]
-    pub(crate) fn wants_snapshot(&self) -> bool {
-        self.snapshot_due_if(|_, _| true).is_some()
+    pub(crate) fn wants_snapshot(&self, bytes_min: u64) -> bool {
+        self.snapshot_due_if(bytes_min, |_, _| true).is_some()
     }
 
-    fn snapshot_due_if(&self, may_end: impl FnOnce(&Contents, Offset) -> bool) -> Option<Offset> {
+    fn snapshot_due_if(
+        &self,
+        bytes_min: u64,
+        may_end: impl FnOnce(&Contents, Offset) -> bool,
+    ) -> Option<Offset> {
         let shared = self.shared();
         let (begun_end, at) = shared.snapshots.begun().last_if_done()?;
         let (committed, bytes) = shared.contents.with(|contents| {
@@ -45,7 +54,8 @@ impl MetadataLog {
         let age = shared.rt.monotonic().saturating_sub(at);
         let config = &shared.config;
         let every = Duration::from_millis(config.snapshot_every_ms);
-        let is_due = bytes? >= config.snapshot_every_bytes || (!every.is_zero() && age >= every);
+        let is_due =
+            bytes? >= config.snapshot_every_bytes.max(bytes_min) || (!every.is_zero() && age >= every);
         is_due.then_some(committed)
     }
 }

@@ -1,8 +1,8 @@
 //! Back pressure: the wait for room. `draft.rs` refuses an append only at the limit of records, or if the queue is full.
 //!
 //! The lag of the loader is limited by time, because some records cost a thousand times as much as others. The leader notes its
-//! high watermark. One period later, there is no room until the loader has reached it, and then the leader notes the next one. So the
-//! loader lacks the commits of at most two periods.
+//! high watermark. 250 ms later, there is no room until the loader has reached that offset, and then the leader notes the next one. So
+//! the loader lacks at most the appends of half a second.
 
 use super::draft::Draft;
 use super::leader_state::LoaderGoal;
@@ -22,7 +22,9 @@ impl Leadership {
     /// [`uncommitted_records_max`](crate::LogConfig::uncommitted_records_max) records. Call it before each
     /// append whose commit you do not await. It also lets your timers and other tasks run, such as the loop.
     ///
-    /// It also waits while the [loader](crate::quorum::Member::loader) of this node is more than about half a second behind the commits.
+    /// It also waits while the [loader](crate::quorum::Member::loader) of this node is half a second behind the
+    /// commits, for example because it repeats a step for lack of file handles. An `append` never waits for the
+    /// loader, so under full load, call this also if you await each commit.
     ///
     /// It reserves nothing. If another thread fills the queue first, the append fails with `Retry`. Then wait
     /// here again, or use [`write`](Leadership::write).
@@ -61,6 +63,7 @@ impl Leadership {
         }
     }
 
+    /// Once in each period, waits until the loader has reached its goal, and sets the next one.
     async fn wait_for_loader(&self) -> Result<(), EngineError> {
         let (log, goal) = (&self.term().log, *self.loader_goal().lock());
         if log.rt().monotonic() < goal.at + LOADER_PERIOD {
@@ -71,7 +74,11 @@ impl Leadership {
         let _ = Box::pin(self.unless_ended(self.member().loader().replayed(goal.committed))).await?;
 
         let next = LoaderGoal { committed: log.high_watermark(), at: log.rt().monotonic() };
-        *self.loader_goal().lock() = next;
+        // Of the tasks that have waited, only the first one begins the next period.
+        let mut current = self.loader_goal().lock();
+        if current.at == goal.at {
+            *current = next;
+        }
         Ok(())
     }
 }
