@@ -75,9 +75,9 @@ impl<'a> Page<'a> {
 
     /// The bits of `slots` whose partition has this broker as a replica.
     pub(crate) fn slots_of(self, broker: i32, slots: u64) -> u64 {
-        let mut found = 0;
-        for slot in each_slot(slots & self.used) {
-            let entry = self.entry(slot).expect("the slot is used");
+        let (ends, mut found) = (self.ends(), 0);
+        for (index, slot) in each_slot(self.used).enumerate().filter(|(_, slot)| slots & bit(*slot) != 0) {
+            let entry = &self.bytes[ends.range(index)];
             found |= u64::from(has_replica(entry, self.reader, broker)) << slot;
         }
         found
@@ -98,7 +98,7 @@ impl<'a> Page<'a> {
     #[inline(always)]
     pub(crate) fn place(self, id: i32) -> Option<Range<usize>> {
         let ((index, is_used), ends) = (find(self.used, id), self.ends());
-        is_used.then(|| index.checked_sub(1).map_or(0, |before| ends.get(before))..ends.get(index))
+        is_used.then(|| ends.range(index))
     }
 
     #[inline(always)]
@@ -113,6 +113,11 @@ impl<'a> Page<'a> {
 }
 
 impl Ends<'_> {
+    #[inline(always)]
+    fn range(self, index: usize) -> Range<usize> {
+        index.checked_sub(1).map_or(0, |before| self.get(before))..self.get(index)
+    }
+
     #[inline(always)]
     pub(crate) fn get(self, index: usize) -> usize {
         match self {
