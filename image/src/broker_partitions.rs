@@ -6,8 +6,9 @@ use crate::image::Image;
 use crate::map::Change;
 use crate::page::Page;
 use crate::partition::Partition;
-use crate::prefetch::{prefetched, touch_each_line};
+use crate::prefetch::prefetched;
 use crate::topics::Topic;
+use crate::trie::Value;
 
 /// What has changed for one broker. [`Image::changes_for_broker`] finds these.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -24,16 +25,21 @@ pub enum BrokerChange<'a> {
 impl Image {
     /// The partitions of which the broker is a replica, in the order of their topic ids and their numbers.
     ///
-    /// This scans all partitions. A million with 3 replicas on 90 brokers took 7 to 18 ms in topics of 10 or more partitions, and
-    /// 28 to 116 ms in topics of one. These are medians of the thread's CPU time, in a release build on an AMD EPYC. The lower
+    /// This scans all partitions. A million with 3 replicas on 90 brokers took 6 to 11 ms in topics of 10 or more partitions, and
+    /// 27 to 64 ms in topics of one. These are medians of the thread's CPU time, in a release build on an AMD EPYC. The lower
     /// figures are for an image that was loaded from a snapshot, and the higher ones for one that was replayed.
     pub fn partitions_of(&self, broker: i32) -> impl Iterator<Item = (&Topic, Partition<'_>)> + Send {
-        let topics = prefetched(self.topics().iter(), |topic| topic.touch());
-        let pages = topics.flat_map(|topic| topic.pages().map(move |(number, page)| (topic, number, page)));
+        // Most small topics end here, before an iterator is made for them.
+        let topics = prefetched(self.topics().iter(), |topic| topic.touch_whole()).filter_map(move |topic| {
+            let slots = topic.first_page().slots_of(broker, u64::MAX);
+            (slots != 0 || topic.later_pages().0.is_some()).then_some((topic, slots))
+        });
 
-        prefetched(pages, |(.., page)| touch_each_line(page.bytes)).flat_map(move |(topic, number, page)| {
-            page.partitions_in(number, page.slots_of(broker, u64::MAX))
-                .map(move |partition| (topic, partition))
+        topics.flat_map(move |(topic, slots)| {
+            let later = topic.later_pages().iter().flat_map(move |(number, page)| {
+                page.page().partitions_in(*number, page.page().slots_of(broker, u64::MAX))
+            });
+            topic.first_page().partitions_in(0, slots).chain(later).map(move |partition| (topic, partition))
         })
     }
 

@@ -160,7 +160,7 @@ impl Leadership {
     /// If the records depend on the state, or a client gets the refusal, use [`write`](Leadership::write).
     ///
     /// # Cost
-    /// The caller's thread encodes and checks the records. A million take 0.2 s as new partitions, 0.45 s as changes, and 1 s as
+    /// The caller's thread encodes and checks the records. A million take 0.3 s as new partitions, 0.25 s as changes, and 0.6 s as
     /// topics. That is the CPU time of one append, in a release build on an AMD EPYC. The thread also blocks while another one
     /// appends. So call a large append outside of your runtime's workers, for example in tokio's `spawn_blocking`.
     ///
