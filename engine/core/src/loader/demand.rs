@@ -100,3 +100,24 @@ impl Pace {
         now.saturating_sub(std::mem::replace(&mut self.since, now))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use kraftlog_io::sim::Machine;
+
+    #[test]
+    fn the_work_on_an_image_shortens_the_rest_after_it() {
+        for (work_ms, rest_ms) in [(0, 4), (3, 1), (50, 0)] {
+            let machine = Machine::new(1);
+            let rt = &*machine.rt();
+
+            let mut pace = Pace::new(rt);
+            (0..100).for_each(|_| _ = pace.count_batch(rt));
+            machine.block_on(rt.sleep(Duration::from_millis(work_ms)));
+
+            let rest = pace.rest_after_image(rt).expect("100 batches at once are load");
+            assert!(rest.abs_diff(Duration::from_millis(rest_ms)) < Duration::from_micros(50), "{rest:?}");
+        }
+    }
+}

@@ -127,18 +127,31 @@ fn a_damaged_snapshot_of_the_leader_is_fetched_again_only_after_a_pause() {
 fn once_does_not_succeed_with_a_damaged_file() {
     let mut world = small_retention();
     world.config.log.retention_bytes = Some(20_000);
-    for _ in 0..6 {
+    let first_base = |world: &World| -> i64 {
+        let files = world.disk.files();
+        files
+            .keys()
+            .find_map(|path| path.file_name()?.to_str()?.strip_suffix(".log"))
+            .unwrap()
+            .parse()
+            .unwrap()
+    };
+
+    // The log must start inside its first segment. Where it starts depends on the moments of the snapshots.
+    let starts_inside = |world: &World| first_base(world) < check(&world.disk.fork(0), &world.quorum).start.0;
+    for round in 1..30 {
         world.quorum.grow(16);
         world.catch_up();
+        if round >= 6 && starts_inside(&world) {
+            break;
+        }
     }
     world.config.log.retention_bytes = None;
     world.quorum.grow(17);
     world.catch_up();
     let (good, mut files) = (world.disk.fork(0), world.disk.files());
     files.retain(|path, _| path.extension().is_some_and(|end| end == "log" || end == "checkpoint"));
-    let first = files.keys().find_map(|path| path.file_name()?.to_str()?.strip_suffix(".log"));
-    let first_base: i64 = first.unwrap().parse().unwrap();
-    assert!(files.len() > 4 && first_base < check(&good, &world.quorum).start.0, "{:?}", files.keys());
+    assert!(files.len() > 4 && starts_inside(&world), "{:?}", files.keys());
     for (path, bytes) in files {
         for at in [70, bytes.len() - 1] {
             let mut damaged = bytes.clone();

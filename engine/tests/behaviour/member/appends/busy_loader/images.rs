@@ -117,20 +117,16 @@ fn a_program_that_asks_for_the_image_after_each_commit_gets_a_new_one_every_4_ms
 }
 
 #[test]
-fn the_time_of_the_work_counts_for_the_4_ms() {
-    let busy = Busy::on(Place::simulated(1, Latency::Of(Op::Read, 10_000, 10_000)));
-    let [_, images] = busy.read_beside(std::iter::repeat_n(1, 1000));
-    assert!(images.len() >= 95, "{}", images.len());
-}
-
-#[test]
 fn a_busy_loader_frees_the_image_of_a_reader_and_an_idle_one_keeps_none() {
     let busy = without_latency();
     busy.commit_during_rest();
     let of_reader = busy.node.loader().image();
 
-    (0..20).for_each(|_| _ = busy.commit_and_pause(1, 1));
-    assert!(busy.loaded_end().0 > of_reader.provenance().end_offset);
+    let mut ends = BTreeSet::new();
+    while ends.len() < 4 {
+        busy.commit_and_pause(1, 1);
+        ends.insert(busy.loaded_end());
+    }
     assert!(is_shared(&of_reader));
 
     busy.pause(500);
@@ -156,7 +152,7 @@ fn after_a_fence_the_last_image_has_the_durable_commits_of_the_rest() {
     };
 
     busy.begin_rest(commit);
-    let durable_end = commit();
+    let [.., durable_end] = [(); 10].map(|()| commit());
 
     // The followers commit one more record while the leader writes it. Then that write fails.
     let release = delay_next_append(&faults);
