@@ -41,7 +41,7 @@ fn after_a_burst_the_rests_end_also_if_slow_commits_go_on_and_nobody_asks() {
         (0..30).for_each(|_| _ = busy.commit_and_pause(1, 1));
 
         for _ in 0..10 {
-            let end = (0..23).map(|_| busy.commit_and_pause(1, gap_ms)).last().unwrap();
+            let [.., end] = [(); 23].map(|()| busy.commit_and_pause(1, gap_ms));
             assert_eq!(busy.loaded_end(), end, "{gap_ms} ms");
         }
     }

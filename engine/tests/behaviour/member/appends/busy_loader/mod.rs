@@ -99,7 +99,7 @@ impl Busy {
     /// The first rests use up earlier requests. After the wait, a whole one begins.
     fn begin_rest(&self, commit: impl Fn() -> Offset) {
         self.pause(200);
-        let end = (0..100).map(|_| commit()).last().unwrap();
+        let [.., end] = [(); 100].map(|()| commit());
         self.place.run(self.node.loader().wait_for(end)).unwrap();
     }
 
@@ -123,7 +123,7 @@ impl Busy {
                 images.push(rt.monotonic());
             }
         };
-        self.place.run(async { drop(select(pin!(write), pin!(read)).await) });
+        self.place.run(select(pin!(write), pin!(read)));
         [commits, images]
     }
 

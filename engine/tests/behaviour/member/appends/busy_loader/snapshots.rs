@@ -141,7 +141,7 @@ fn the_pause_ends_before_its_records_fill_the_disk() {
     busy.place.set_capacity(3_000_000);
 
     // Each append would fail on a full disk.
-    let end = (0..500).map(|_| busy.commit_and_pause(1, 10)).last().unwrap();
+    let [.., end] = [(); 500].map(|()| busy.commit_and_pause(1, 10));
     busy.pause(5_000);
     assert_eq!(busy.newest_snapshot(), Some(end));
 }
