@@ -21,8 +21,6 @@ type Encoded = FrozenMap<(usize, Vec<u8>), Vec<u8>>;
 static NO_PAIR: Pair = ([0xff; 4], Uuid::ZERO);
 
 /// Up to 65,536 pairs of broker and directory. A code keeps its first pair for ever, so threads read without a lock.
-// Each new page of an image counts a reference to its table. The alignment keeps that count out of the cache lines that readers use.
-#[repr(align(128))]
 pub struct ReplicaTable(Level<Level<Pair>>);
 
 /// Shows lists of codes as arrays.
