@@ -2,6 +2,7 @@
 
 mod again;
 mod clean_stop;
+mod cut_copies;
 pub(crate) mod damaged_segment;
 mod full_disk;
 mod inspect;

@@ -1,6 +1,7 @@
 //! `kraftlog.cut/` in the partition directory: copies of the bytes that open removed from the log.
 //!
-//! At most 64 MiB; the oldest files are removed first. A copy is durable before its bytes are removed from
+//! At most 64 MiB; the files of earlier cuts are removed first, the oldest of them first. Of a larger cut, the
+//! beginning is kept, because the damage is there. A copy is durable before its bytes are removed from
 //! the log. The names do not end in a suffix that Kafka acts on, and Kafka ignores the folder.
 
 use crate::files::steps::FILE_MODE;
@@ -26,6 +27,10 @@ pub(super) struct End<'a> {
 }
 
 impl End<'_> {
+    pub(super) fn len(&self) -> u64 {
+        self.bytes.end - self.bytes.start
+    }
+
     /// The time comes first, so that the names sort by age.
     fn copy_name(&self, now_ms: u128) -> String {
         format!("{now_ms:015}-{:020}-{}.bytes", self.segment.0, self.bytes.start)
@@ -44,11 +49,11 @@ pub(super) struct Held {
 /// # Errors
 /// Those of the disk.
 pub(super) async fn hold(disk: &dyn Disk, ends: &[End<'_>], now_ms: u128) -> Result<Vec<Held>, IoError> {
-    let total: u64 = ends.iter().map(|end| end.bytes.end - end.bytes.start).sum();
+    let total: u64 = ends.iter().map(End::len).sum();
     let mut held = Vec::new();
     for end in ends.iter().filter(|_| total <= HELD_BYTES_MAX) {
         let file = disk.open(end.path, OpenHow::Read).await?;
-        let len = usize::try_from(end.bytes.end - end.bytes.start).unwrap_or(usize::MAX);
+        let len = usize::try_from(end.len()).unwrap_or(usize::MAX);
         let bytes = file.read_at(end.bytes.start, len, BytesMut::new()).await?.freeze();
         held.push(Held { name: end.copy_name(now_ms), bytes });
     }
@@ -81,7 +86,7 @@ pub(super) async fn write_held(
     Ok(kept)
 }
 
-/// Copies the ends of segments into the folder, durably. At most the first 64 MiB of each are kept.
+/// Copies the ends of segments into the folder, durably. Of all ends together, the first 64 MiB are kept.
 ///
 /// # Errors
 /// Those of the disk. Some copies may be there.
@@ -91,17 +96,28 @@ pub(super) async fn keep(
     ends: &[End<'_>],
     now_ms: u128,
 ) -> Result<Vec<PathBuf>, IoError> {
+    let mut bytes_left = ends.iter().map(End::len).sum::<u64>().min(CUT_BYTES_MAX);
+    if bytes_left == 0 {
+        return Ok(Vec::new());
+    }
+
+    // Room is made only once, so that no copy of this cut removes another one.
     let dir = part_dir.join(CUT_DIR);
+    atomic::create_dir_durably(disk, &dir).await?;
+    remove_oldest(disk, &dir, CUT_BYTES_MAX - bytes_left).await?;
+
     let mut kept = Vec::new();
     for end in ends {
-        atomic::create_dir_durably(disk, &dir).await?;
-        let from = end.bytes.start;
-        let len = (end.bytes.end - from).min(CUT_BYTES_MAX);
-        remove_oldest(disk, &dir, CUT_BYTES_MAX - len).await?;
+        if bytes_left == 0 {
+            break;
+        }
+        let len = end.len().min(bytes_left);
+        bytes_left -= len;
+
         let path = dir.join(end.copy_name(now_ms));
         let file = disk.open(end.path, OpenHow::Read).await?;
         let copy_file = disk.open(&path, OpenHow::CreateOrTruncate { mode: FILE_MODE }).await?;
-        let copied = copy(&*file, from, &*copy_file, len).await;
+        let copied = copy(&*file, end.bytes.start, &*copy_file, len).await;
         if let Err(error) = copied {
             // An incomplete copy only takes space.
             let _ = disk.remove(&path).await;

@@ -34,7 +34,7 @@ pub struct TornTail {
     pub end: Offset,
     /// What was wrong at the position.
     pub reason: String,
-    /// Copies of the removed bytes; none if the disk was too full.
+    /// Copies of the first 64 MiB of the removed bytes, one file for each segment; none if the disk was too full.
     pub kept: Vec<PathBuf>,
 }
 
