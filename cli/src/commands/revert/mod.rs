@@ -92,14 +92,14 @@ fn revert(
 
     let printed = match &wanted {
         Wanted::Earlier(_) => remarks::print(&plan, &revert, &cluster.image, args, out),
-        Wanted::Ending(ending) => remarks::print_skipped(&ending.skipped, out),
+        Wanted::Ending(ending) => remarks::print_skipped(ending, out),
     };
     let printed = printed.and_then(|()| print_states(args, revert.earlier, &cluster.image, out));
     let summary = Summary::new(args, &plan, id, command);
 
     if !args.yes || plan.items.iter().all(|item| item.is_held) {
         let exit = if args.yes && !plan.items.is_empty() { Exit::FINDINGS } else { Exit::SOUND };
-        return exit.after(printed.and_then(|()| summary.print_plan(out)));
+        return exit.after(printed.and_then(|()| summary.print_plan(&wanted, out)));
     }
 
     // A closed pipe is no success here.

@@ -7,7 +7,7 @@ use crate::views::sentences::values::{self, ConfigChange, Count, Name, Resource}
 use crate::views::state::names::{MECHANISMS, word};
 use kraftlog_image::{Change, Image, ScramUser};
 use kraftlog_replica::revert::{Alteration, Plan, Remark, Revert, Subject};
-use kraftlog_tools::restore::settings_script::Skipped;
+use kraftlog_tools::restore::settings_script::{Ending, Skipped};
 use serde::Serialize;
 
 /// JSON has all names.
@@ -86,7 +86,14 @@ const OTHER_POLICY: Section = Section(
     "Limits of topics whose cleanup.policy somebody has changed since the restore",
     &["With that policy, they could remove records that the script would keep. kafka-configs.sh sets them."],
 );
-const STAYING: [&Section; 12] = [
+const SUSPENDED_TOPICS: Section = Section(
+    "suspendedTopics",
+    "Topics that stay suspended",
+    &[
+        "Their retention is off. To end that, give each one line in the script, with its cleanup.policy and its retention.ms, and run it again.",
+    ],
+);
+const STAYING: [&Section; 13] = [
     &NEWER_TOPICS,
     &NEWER_PARTITIONS,
     &NEWER_USERS,
@@ -99,6 +106,7 @@ const STAYING: [&Section; 12] = [
     &MISSING_TOPICS,
     &NOT_SUSPENDED,
     &OTHER_POLICY,
+    &SUSPENDED_TOPICS,
 ];
 
 pub(super) fn print(
@@ -120,8 +128,8 @@ pub(super) fn print(
 }
 
 /// What the end of a suspension leaves out.
-pub(super) fn print_skipped(skipped: &[Skipped], out: &mut Output) -> Result<(), Failure> {
-    let all = skipped.iter().filter_map(|skipped| match skipped {
+pub(super) fn print_skipped(ending: &Ending, out: &mut Output) -> Result<(), Failure> {
+    let skipped = ending.skipped.iter().filter_map(|skipped| match skipped {
         Skipped::MissingTopic(topic) => Some((&MISSING_TOPICS, Name(topic).to_string())),
         Skipped::ChangedSetting(topic, key) => {
             Some((&NOT_SUSPENDED, format!("{} of topic {}", Name(key), Name(topic))))
@@ -131,7 +139,9 @@ pub(super) fn print_skipped(skipped: &[Skipped], out: &mut Output) -> Result<(),
         }
         _ => None,
     });
-    print_sections(&Vec::from_iter(all), out)
+    let suspended = ending.suspended_topics.iter().map(|topic| (&SUSPENDED_TOPICS, Name(topic).to_string()));
+
+    print_sections(&Vec::from_iter(skipped.chain(suspended)), out)
 }
 
 fn print_sections(all: &[(&Section, String)], out: &mut Output) -> Result<(), Failure> {

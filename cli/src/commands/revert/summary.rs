@@ -2,6 +2,7 @@
 
 use super::args::{RevertArgs, missing_options};
 use super::commands::Command;
+use super::goal::Wanted;
 use super::items::{Items, Row};
 use super::suspension::print_grouped;
 use crate::base::clock::local_time;
@@ -66,14 +67,14 @@ impl<'a> Summary<'a> {
         Summary { args, plan, id, command, items: Items::new(plan, args.secrets.get(), args.accepted()) }
     }
 
-    pub(super) fn print_plan(&self, out: &mut Output) -> Result<(), Failure> {
+    pub(super) fn print_plan(&self, wanted: &Wanted<'_>, out: &mut Output) -> Result<(), Failure> {
         let Summary { args, plan, .. } = self;
         self.print_rows(&Vec::from_iter(plan.items.iter().map(Row::planned)), out)?;
 
         let held = Vec::from_iter(plan.items.iter().filter(|item| item.is_held && !item.is_unplanned));
         let planned = plan.items.iter().filter(|item| !item.is_held).count();
         if plan.items.is_empty() {
-            out.line(self.nothing_to_do())?;
+            out.line(self.without_items(wanted))?;
         } else {
             let planned = Count(planned, "change");
             out.line(format_args!("\nNothing was changed. {planned} planned, {} held.", held.len()))?;
@@ -160,13 +161,18 @@ impl<'a> Summary<'a> {
         rows.iter().try_for_each(|row| self.items.print(row, out))
     }
 
-    fn nothing_to_do(&self) -> &'static str {
-        if self.args.end_suspension {
-            "Nothing to do: no setting of the script is still suspended."
-        } else if self.args.at.is_none() {
-            "Nothing to do: no selected difference can be reverted. For an earlier state than the end of the source, add --at."
-        } else {
-            "Nothing to do: no selected difference can be reverted."
+    fn without_items(&self, wanted: &Wanted<'_>) -> &'static str {
+        match wanted {
+            Wanted::Ending(ending) if ending.suspended_topics.is_empty() => {
+                "Nothing to do: no setting of the script is still suspended."
+            }
+            Wanted::Ending(_) => {
+                "Nothing was changed: the script does not end the suspension of the topics above."
+            }
+            Wanted::Earlier(_) if self.args.at.is_none() => {
+                "Nothing to do: no selected difference can be reverted. For an earlier state than the end of the source, add --at."
+            }
+            Wanted::Earlier(_) => "Nothing to do: no selected difference can be reverted.",
         }
     }
 

@@ -7,6 +7,7 @@ use crate::support::{ID, OTHER_ID, Ran};
 use kraftlog_codecs::metadata::ProducerIdsRecord;
 use kraftlog_tests::leader::ALTER_CONFIGS;
 use kraftlog_tools::restore::{EPOCH_DISTANCE, SUSPENDED_SETTINGS};
+use serde_json::json;
 
 const OPTIONS: &str =
     "--add-config retention.ms=604800000,cleanup.policy=[compact,delete] --delete-config retention.bytes";
@@ -111,6 +112,32 @@ fn a_limit_is_not_set_beside_a_policy_that_the_script_does_not_have() {
         "cleanup.policy somebody has changed since the restore: retention.ms of topic t1",
     );
     assert!(cluster.facts().contains("topic t1 retention.ms=-1"));
+}
+
+// "It says that nothing is still suspended, but the disks go on filling."
+#[test]
+fn each_topic_that_stays_suspended_is_named_until_its_line_is_complete() {
+    let cluster = Cluster::suspended(5);
+    cluster.append(vec![config(2, "t1", "cleanup.policy", Some("compact,delete"))]);
+    // The script has another policy for t1, does not know the settings of t2, and lacks t3.
+    let lines = "--topic t1 --add-config cleanup.policy=delete,retention.ms=1\n\
+                 --topic t2 --delete-config unclean.leader.election.enable\n";
+    let meant = "--topic t4 --add-config retention.ms=-1\n--topic t5 --add-config cleanup.policy=compact\n";
+    cluster.write_script(ID, 0, &format!("{lines}{meant}"));
+
+    cluster.end("--yes", 0, "Topics that stay suspended: t1; t2; t3\n").expect(0, "2 changes done");
+    let again = cluster.end("--yes", 0, "the script does not end the suspension of the topics above");
+    assert!(!again.out.contains("Nothing to do"), "{}", again.out);
+    let sections = cluster.end("--output json", 0, "").lines("stays");
+    let last = sections.last().unwrap();
+    assert!(last["what"] == "suspendedTopics" && last["names"] == json!(["t1", "t2", "t3"]), "{last}");
+
+    let complete =
+        |topic| format!("--topic {topic} --add-config cleanup.policy=[compact,delete],retention.ms=9\n");
+    cluster.write_script(ID, 0, &(["t1", "t2", "t3"].map(complete).concat() + meant));
+    let done = cluster.end("--yes", 0, "5 changes done");
+    assert!(!done.out.contains("stay suspended"), "{}", done.out);
+    cluster.end("--yes", 0, "Nothing to do");
 }
 
 #[test]

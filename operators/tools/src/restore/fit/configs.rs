@@ -7,7 +7,7 @@ use kraftlog_image::{ConfigValue, Image, Settings};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-pub(super) const UNCLEAN_ELECTION: &str = "unclean.leader.election.enable";
+pub(in super::super) const UNCLEAN_ELECTION: &str = "unclean.leader.election.enable";
 const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 
 /// What every topic of a user gets until the operator ends the suspension. Kafka's own topics get only the first.

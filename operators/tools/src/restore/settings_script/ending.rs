@@ -1,11 +1,12 @@
 //! The state that a script asks of a running cluster. A revert to that state ends the suspension.
 
-use super::super::fit::SUSPENDED_SETTINGS;
+use super::super::fit::{SUSPENDED_SETTINGS, UNCLEAN_ELECTION};
 use super::script::{ScriptError, SettingsScript};
 use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};
 use kraftlog_codecs::metadata::{ConfigRecord, MetadataRecord};
 use kraftlog_image::effects::CLEANUP_POLICY;
-use kraftlog_image::{ConfigResource, ConfigValue, Image, Replayer};
+use kraftlog_image::{ConfigResource, ConfigValue, Image, Replayer, Topic};
+use std::collections::BTreeSet;
 
 /// The end of a suspension.
 #[derive(Debug, Clone)]
@@ -15,6 +16,8 @@ pub struct Ending {
     pub wanted: Image,
     /// What the script has, and that state does not.
     pub skipped: Vec<Skipped>,
+    /// The topics whose retention is still suspended in that state, in the order of their names.
+    pub suspended_topics: Vec<String>,
     live: Image,
 }
 
@@ -79,7 +82,34 @@ impl SettingsScript {
         }
 
         let wanted = with_records(live, &records).ok_or(ScriptError::TooLarge)?;
-        Ok(Ending { wanted, skipped, live: live.clone() })
+        let suspended_topics = self.suspended_topics(&wanted, &skipped);
+        Ok(Ending { wanted, skipped, suspended_topics, live: live.clone() })
+    }
+
+    fn suspended_topics(&self, wanted: &Image, skipped: &[Skipped]) -> Vec<String> {
+        let with_skipped_limit = skipped.iter().filter_map(|skipped| match skipped {
+            Skipped::LimitOfOtherPolicy(topic, _) => Some(topic.as_str()),
+            Skipped::MissingTopic(_) | Skipped::ChangedSetting(..) => None,
+        });
+        let all = wanted.topics().iter().map(Topic::name);
+        let without_limit = all.filter(|topic| self.lacks_retention_of(topic, wanted));
+
+        let sorted = BTreeSet::from_iter(with_skipped_limit.chain(without_limit));
+        sorted.into_iter().map(str::to_owned).collect()
+    }
+
+    /// True if the topic keeps all records as the suspension has set it, and the script does not ask for that.
+    fn lacks_retention_of(&self, topic: &str, wanted: &Image) -> bool {
+        let line = self.topics.get(topic);
+        if line.is_some_and(|settings| settings.contains_key("retention.ms")) {
+            return false;
+        }
+
+        // A line ends the suspension of unclean elections even if the other settings are not known.
+        let mut settings =
+            SUSPENDED_SETTINGS.iter().filter(|(key, _)| line.is_none() || *key != UNCLEAN_ELECTION);
+        let resource = ConfigResource::topic(topic);
+        settings.all(|(key, suspended)| value(wanted, &resource, key) == Some(suspended))
     }
 }
 
