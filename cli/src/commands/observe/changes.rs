@@ -20,6 +20,7 @@ use kraftlog_image::Image;
 use kraftlog_io::{PortableDisk, Rt, rt};
 use kraftlog_replica::EARLIER_STATES;
 use kraftlog_tools::offline::{Point, state_at_with_threads};
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,6 +29,11 @@ use std::time::Duration;
 const STORE_LINES_AFTER: Duration = Duration::from_secs(1);
 /// Most records change nothing, but the copy must still have the stored offset after a crash.
 const STORE_WITHOUT_LINES_AFTER: Duration = Duration::from_secs(60);
+
+const NOT_PRINTED: &str = "were not printed, and the copy no longer has the state before them";
+const MERGED: &str = "could not be printed when they arrived, and follow as one difference. It lacks those that were undone in between";
+const WITHOUT_STEPS: &str = "came in a snapshot, or were too many to hold in memory, and follow as one difference. \
+    It lacks those that were undone in between. `kraftlog history` shows the steps that a log still has";
 
 pub(crate) struct Changes {
     dir: PathBuf,
@@ -62,27 +68,29 @@ impl Changes {
             Start::Stored(printed) => (printed.end_offset, self.image_at(*printed)),
         };
 
-        let last = span.to.provenance().end_offset - 1;
+        let offsets = first..span.to.provenance().end_offset;
         let is_merged = span.is_merged || matches!(span.from, Start::Stored(_));
-        let gap = match before {
-            None => Some("were not printed, and the copy no longer has the state before them"),
-            Some(_) => is_merged.then_some(
-                "could not be printed when they arrived, and follow as one difference. It lacks those that were undone in between",
-            ),
-        };
+        let gap = if before.is_none() { Some(NOT_PRINTED) } else { is_merged.then_some(MERGED) };
 
         // The reader of a pipe has had time for the last lines.
         self.store_if_due();
         if let Some(gap) = gap {
-            let mut warning = Event::warning(&format!("the changes from offset {first} to {last} {gap}"));
-            warning.object["firstOffset"] = first.into();
-            warning.object["lastOffset"] = last.into();
-            warning.print(out)?;
+            warn(&offsets, gap, out)?;
         }
 
         let has_lines = match (before, &mut self.narrator) {
             (None, _) => true,
-            (Some(before), Some(narrator)) => span_lines::sentences(&before, span, narrator, out)?,
+            (Some(before), Some(narrator)) => {
+                let lines = narrator.lines;
+                if !span_lines::sentences(&before, span, narrator, out)? {
+                    // The difference of a single record lacks nothing.
+                    if gap.is_none() && offsets.end - offsets.start > 1 {
+                        warn(&offsets, WITHOUT_STEPS, out)?;
+                    }
+                    narrator.tell_net(&before, &span.to, out)?;
+                }
+                narrator.lines > lines
+            }
             (Some(before), None) => span_lines::differences(&before, span, self.secrets, out)?,
         };
         out.flush()?;
@@ -125,4 +133,13 @@ impl Changes {
             state.ok().map(|state| state.image).filter(|image| Printed::up_to(image) == printed)
         })
     }
+}
+
+/// `gap` says what has happened to the changes at these offsets.
+fn warn(offsets: &Range<i64>, gap: &str, out: &mut Output) -> Result<(), Failure> {
+    let (first, last) = (offsets.start, offsets.end - 1);
+    let mut warning = Event::warning(&format!("the changes from offset {first} to {last} {gap}"));
+    warning.object["firstOffset"] = first.into();
+    warning.object["lastOffset"] = last.into();
+    warning.print(out)
 }

@@ -1,7 +1,7 @@
 //! The changes of one span as lines. Its batches give each change its own offset and time; without them, all have those of its end.
 //!
 //! A span has no batches if its changes came in a snapshot or were merged, if more than 16 MiB of records were committed together, or if more
-//! than 32 MiB wait to be printed. The sentences then tell only the difference between the two states.
+//! than 32 MiB wait to be printed. It then has no sentences for its single steps.
 
 use super::span::Span;
 use crate::base::exit::Failure;
@@ -26,14 +26,13 @@ struct PlaceView {
     end_offset: Option<i64>,
 }
 
-/// As `history` does. True if there is a line.
+/// As `history` does. False if the batches of the span do not have all of its steps.
 pub(super) fn sentences(
     before: &Image,
     span: &Span,
     narrator: &mut Narrator,
     out: &mut Output,
 ) -> Result<bool, Failure> {
-    let lines = narrator.lines;
     let mut told = Ok(());
     let has_all = ChangeSteps::new(before, &span.to, &span.batches).events(|offset, time_ms, event| {
         if told.is_ok() {
@@ -41,10 +40,7 @@ pub(super) fn sentences(
         }
     });
     told?;
-    if !has_all {
-        narrator.tell_net(before, &span.to, out)?;
-    }
-    narrator.flush(out).map(|()| narrator.lines > lines)
+    narrator.flush(out).map(|()| has_all)
 }
 
 /// As `diff` does. True if there is a line.

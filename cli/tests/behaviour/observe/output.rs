@@ -2,7 +2,7 @@
 
 use super::quorum::{Observing, get, once, quorum, until};
 use crate::support::{Place, Ran, ending_signals};
-use kraftlog_codecs::metadata::{RemoveTopicRecord, TopicRecord};
+use kraftlog_codecs::metadata::{ConfigRecord, MetadataRecord, RemoveTopicRecord, TopicRecord};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_tests::leader::OnlyVoter;
 use rustix::process::Signal;
@@ -77,6 +77,49 @@ fn a_reader_that_continues_gets_a_topic_that_was_created_and_deleted_meanwhile()
     let printed = reader.join().unwrap();
     assert_has_all_topics(&printed);
     assert_eq!(printed.matches("brief").count(), 2);
+}
+
+// "A topic was created and deleted, and the audit log has no sign of that."
+#[test]
+fn sentences_that_are_left_out_above_the_limit_get_a_warning_and_are_in_the_history() {
+    let place = Place::empty();
+    let leader = quorum(&place, "leader");
+    let (mut observer, status) = stalled(&place, &leader, &["--sentences", "--output", "json"]);
+    let encoded = |record: MetadataRecord<'_>| {
+        let mut bytes = Vec::new();
+        record.encode(0, &mut bytes).unwrap();
+        bytes
+    };
+
+    // After these, 36 MB wait to be printed.
+    let large = encoded(ConfigRecord::topic(&name(0), "key", Some(&"x".repeat(30_000))).into());
+    for _ in 0..12 {
+        leader.append_records(vec![large.clone(); 100]).unwrap();
+        has_fetched(&leader, &status);
+    }
+
+    let (first, topic_id) = (leader.log().end_offset().0, Uuid::from_halves(1, 2));
+    let created = encoded(TopicRecord { name: "brief", topic_id, ..Default::default() }.into());
+    let deleted = encoded(RemoveTopicRecord { topic_id, ..Default::default() }.into());
+    leader.append_records(vec![created, deleted]).unwrap();
+    has_fetched(&leader, &status);
+    // Nothing can be missing for a single record.
+    leader.create_topic("single").unwrap();
+    has_fetched(&leader, &status);
+
+    let mut pipe = observer.output();
+    let reader = std::thread::spawn(move || std::io::read_to_string(&mut pipe).unwrap());
+    assert_eq!(observer.signal(Signal::TERM), Some(0));
+    let printed = reader.join().unwrap();
+    assert!(!printed.contains("brief") && printed.contains("single"));
+
+    let warning = printed.lines().rfind(|line| line.contains(r#""kind":"warning""#)).expect("a warning");
+    let warning: serde_json::Value = serde_json::from_str(warning).unwrap();
+    assert!(warning["firstOffset"] == first && warning["lastOffset"] == first + 1, "{warning}");
+    assert!(warning["text"].as_str().unwrap().contains("`kraftlog history`"), "{warning}");
+
+    let history = place.run(&["history", "copy", "--since", &first.to_string()]).expect(0, "");
+    assert_eq!(history.out.matches("brief").count(), 2, "{}", history.out);
 }
 
 /// The observer was killed when a snapshot of the leader had replaced its log, and the difference was not printed yet.

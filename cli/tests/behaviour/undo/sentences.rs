@@ -17,8 +17,9 @@ fn an_observer_prints_the_lines_of_the_history() {
         leader.append_records(records).unwrap();
     }
     let observed =
-        run(&place, "observe -c F --dir copy --once --print-changes --sentences", 0, "43 minutes -> 30 days")
-            .out;
+        run(&place, "observe -c F --dir copy --once --print-changes --sentences", 0, "43 minutes -> 30 days");
+    assert!(!observed.err.contains("warning"), "{}", observed.err);
+    let observed = observed.out;
     assert_eq!(
         (observed.lines().count(), &observed),
         (4, &run(&place, &format!("history copy --since {first}"), 0, "").out)
