@@ -103,9 +103,11 @@ fn restart(criterion: &mut Criterion) {
         place::in_new_dir(base.path(), |dir| {
             let mut restart = None;
             group.bench_function(way.name(), |bencher| {
-                let restart =
-                    restart.get_or_insert_with(|| Restart::prepare(dir, IMAGE_PARTITIONS as usize, way));
-                bencher.iter_custom(|count| (0..count).map(|_| restart.measure().wall).sum());
+                let restart = restart.get_or_insert_with(|| {
+                    Restart::prepare(dir, IMAGE_PARTITIONS as usize);
+                    Restart::of(dir, way)
+                });
+                bencher.iter_custom(|count| (0..count).map(|_| restart.measure().0.wall).sum());
             });
         });
     }

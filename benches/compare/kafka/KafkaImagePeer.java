@@ -22,14 +22,18 @@ import org.apache.kafka.snapshot.FileRawSnapshotReader;
 import org.apache.kafka.snapshot.RecordsSnapshotReader;
 import org.apache.kafka.snapshot.Snapshots;
 
-/** Kafka's metadata image. Each line of the input has a checkpoint, a tab, and a log, which it measures as src/image/run.rs does. */
+/**
+ * Kafka's metadata image. Each line of the input has a checkpoint, a tab, and a log, which it measures as src/image/run.rs does.
+ * For a line without a log, it measures only the load.
+ */
 public class KafkaImagePeer {
     static final int CHANGES = 100_000;
 
     public static void main(String[] args) throws Exception {
         BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
         for (String files; (files = input.readLine()) != null; ) {
-            String line = measure(Path.of(files.split("\t")[0]), Path.of(files.split("\t")[1]));
+            String[] paths = files.split("\t");
+            String line = measure(Path.of(paths[0]), paths.length > 1 ? Path.of(paths[1]) : null);
             // No collection may run while the other side is measured.
             System.gc();
             System.out.println(line);
@@ -42,6 +46,10 @@ public class KafkaImagePeer {
         double load = (System.nanoTime() - begun) / 1e9;
         long bytes = heap() - before;
         long partitions = image.topics().topicsById().values().stream().mapToLong(topic -> topic.partitions().size()).sum();
+        if (log == null) {
+            return "partitions=" + partitions + " load=" + load;
+        }
+
         begun = System.nanoTime();
         MetadataImage replayed = replay(image, log);
         double replay = (System.nanoTime() - begun) / 1e9;

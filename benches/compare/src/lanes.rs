@@ -2,10 +2,9 @@
 
 use crate::shape::Shape;
 use crate::table::{Table, Unit};
-use crate::tasks::{RIVAL, Side, our_turn, their_turn};
+use crate::tasks::{RIVAL, Side, our_turn, task_sides, their_turn};
 use kraftlog_benches::input::{self, SMALL_BATCH_BYTES};
 use kraftlog_benches::place::{in_new_dir, must};
-use kraftlog_benches::runtime::TASK_WAYS;
 use kraftlog_benches::subject::{Subject, refusal};
 use kraftlog_benches::{pairs, sustained};
 use kraftlog_io::BackendChoice;
@@ -27,14 +26,7 @@ pub(crate) fn compare(table: &mut Table<'_>, base: &Path) {
     let parse = |text| Shape::parse(text).expect("a valid shape");
     let ours = |shape, side| in_new_dir(base, |dir| our_turn(dir, shape, side));
 
-    let mut ways = Vec::new();
-    for (name, new_runtime) in TASK_WAYS {
-        match new_runtime() {
-            Some(_) => ways.push((name, Side::Task(new_runtime))),
-            None => println!("{name}: skipped, it is not available"),
-        }
-    }
-
+    let mut ways = task_sides();
     for shape in IDLE_SHAPES.map(parse) {
         let sides = ways.iter().map(|(name, side)| (format!("idle {shape}, {name}"), *side));
         table.add_sides(sides.collect(), "auto", Unit::Rate(1), |sides| {

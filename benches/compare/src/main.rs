@@ -14,10 +14,10 @@
 //! *CPU* is the CPU time of the process for one operation, and *p99* is the median over the turns. The parts:
 //!
 //! - `async`: records per second. Each client is a task of tokio, and all run on one thread. *Watched*: the
-//!   log has a `Watch`, as the log of a leader with followers has.
-//! - `lanes`: the same, with the log lane as a task of the clients' runtime: `uring` for the ring, and `auto`
-//!   for the helper. *Busy* is beside one process with a busy loop for each processor. The last row has one
-//!   blocking client.
+//!   log has a `Watch`, as the log of a leader with followers has. *Task*: such a log, whose lane is a task of
+//!   the clients' runtime: `uring` for the ring, and `auto` for the helper.
+//! - `lanes`: these tasks beside a lane on a thread. *Busy* is beside one process with a busy loop for each
+//!   processor. The last row has one blocking client.
 //! - `blocking`: appends per second. Each client is a thread.
 //! - `swap`: the time until a new `meta.properties` is durable in 1 or 8 directories of one disk.
 //! - `bootstrap`: how fast a zero checkpoint with 775,000 SCRAM users becomes durable in the log, as one

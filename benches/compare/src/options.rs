@@ -13,7 +13,6 @@ pub(crate) struct Options {
     pub(crate) kafka: Option<String>,
     /// The rows of `docs/performance.md` that this run updates.
     pub(crate) page: Option<Selection>,
-    is_missing_only: bool,
     parts: Vec<String>,
     rivals: Vec<String>,
     shapes: Vec<Shape>,
@@ -22,7 +21,7 @@ pub(crate) struct Options {
 impl Options {
     pub(crate) fn parse(words: &[String]) -> Option<Options> {
         let mut options = Options::default();
-        let mut is_for_page = false;
+        let (mut is_for_page, mut is_missing_only) = (false, false);
 
         let mut words = words.iter().cloned();
         while let Some(word) = words.next() {
@@ -30,7 +29,7 @@ impl Options {
                 "--quick" => options.is_quick = true,
                 "--kafka" => options.kafka = Some(words.next()?),
                 "--page" => is_for_page = true,
-                "--missing" => options.is_missing_only = true,
+                "--missing" => is_missing_only = true,
                 part if PARTS.contains(&part) => options.parts.push(word),
                 name if rivals().contains(&name) => options.rivals.push(word),
                 shape => {
@@ -40,12 +39,12 @@ impl Options {
             }
         }
 
-        if is_for_page || options.is_missing_only {
+        if is_for_page || is_missing_only {
             let is_partial = options.is_quick || !options.parts.is_empty() || !options.rivals.is_empty();
             if is_partial || options.kafka.is_none() {
                 return None;
             }
-            options.page = Some(Selection::new("compare", options.is_missing_only));
+            options.page = Some(Selection::new("compare", is_missing_only));
         }
         Some(options)
     }
@@ -66,8 +65,7 @@ impl Options {
 
     pub(crate) fn has_row(&self, what: &str, rival: &str) -> bool {
         match &self.page {
-            // `--page` prints all async rows, so that they can be compared with the published ones.
-            Some(page) => page.contains(what, rival) || (rival == "writeahead" && !self.is_missing_only),
+            Some(page) => page.contains(what, rival),
             None => self.rivals.is_empty() || self.rivals.iter().any(|wanted| rival.starts_with(wanted)),
         }
     }

@@ -6,7 +6,7 @@ use crate::shape::Shape;
 use crate::table::{Table, Unit};
 use kraftlog_benches::clock::Spent;
 use kraftlog_benches::place::{in_new_dir, must};
-use kraftlog_benches::runtime::{NewRuntime, Runtime};
+use kraftlog_benches::runtime::{NewRuntime, Runtime, TASK_WAYS};
 use kraftlog_benches::subject::{Subject, available_backends};
 use kraftlog_benches::{pairs, sustained};
 use kraftlog_io::BackendChoice;
@@ -14,8 +14,8 @@ use std::path::Path;
 use writeahead::{SimpleFile, WriteAhead, WriteAheadOptions};
 
 pub(crate) const RIVAL: &str = "writeahead";
-/// Each of the five sides starts one round.
-const ROUNDS: usize = 5;
+/// Each of the seven sides starts one round.
+const ROUNDS: usize = 7;
 
 /// One way to use our log.
 #[derive(Clone, Copy)]
@@ -32,7 +32,7 @@ pub(crate) fn compare(table: &mut Table<'_>, base: &Path, shapes: &[Shape]) {
         // For appends, `auto` makes the calls of the portable back end.
         backends.retain(|(_, choice)| *choice != BackendChoice::Portable);
     }
-    let rounds = table.rounds(ROUNDS);
+    let (rounds, task_sides) = (table.rounds(ROUNDS), task_sides());
 
     for &shape in shapes {
         let mut sides = Vec::new();
@@ -43,12 +43,25 @@ pub(crate) fn compare(table: &mut Table<'_>, base: &Path, shapes: &[Shape]) {
                 Side::Thread { choice, is_watched: true },
             ));
         }
+        sides.extend(task_sides.iter().map(|(name, side)| (format!("async {shape}, {name}"), *side)));
 
         table.add_sides(sides, RIVAL, Unit::Rate(shape.records), |sides| {
             let ours = |side: &Side| in_new_dir(base, |dir| our_turn(dir, shape, *side));
             pairs::rotate(rounds, sides, ours, || in_new_dir(base, |dir| their_turn(dir, shape)))
         });
     }
+}
+
+/// The ways in which the lane can be a task on this machine. It prints what it leaves out.
+pub(crate) fn task_sides() -> Vec<(&'static str, Side)> {
+    let mut sides = Vec::new();
+    for (name, new_runtime) in TASK_WAYS {
+        match new_runtime() {
+            Some(_) => sides.push((name, Side::Task(new_runtime))),
+            None => println!("{name}: skipped, it is not available"),
+        }
+    }
+    sides
 }
 
 pub(crate) fn our_turn(dir: &Path, shape: Shape, side: Side) -> Spent {

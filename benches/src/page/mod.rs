@@ -189,6 +189,20 @@ mod tests {
     }
 
     #[test]
+    fn the_readme_has_at_most_ten_rows_from_one_machine() {
+        let runs = read_runs();
+        let mut machines = Vec::new();
+        for run in list(&runs) {
+            let headlines = shown_rows(run).filter(|row| row.get("headline").is_some());
+            machines.extend(headlines.map(|_| text(run, "machine")));
+        }
+
+        assert!(machines.len() <= 10, "the README has {} rows", machines.len());
+        machines.dedup();
+        assert_eq!(machines.len(), 1, "measure all rows again, with benches/page: {machines:?}");
+    }
+
+    #[test]
     fn a_run_updates_its_own_rows_and_the_version_of_the_peer() {
         let run = |program| json!({ "program": program, "rows": [{ "name": "open", "peer": "redb 1" }] });
         let mut runs = json!([run("one"), run("two")]);

@@ -27,7 +27,7 @@ pub(super) fn markdown(runs: &Value) -> String {
     format!("{table}\n{}", machines(list(runs)))
 }
 
-/// The rows that have a `headline`, which names the measured `call` and its `work`.
+/// The rows that have a `headline`, which names the measured `call` and its `work`. It can have a longer name for the `peer`.
 pub(super) fn for_readme(runs: &Value) -> String {
     let mut table = "| measured call | work | kraftlog | compared with | ratio |\n\
                      | --- | --- | ---: | --- | ---: |\n"
@@ -36,7 +36,8 @@ pub(super) fn for_readme(runs: &Value) -> String {
     for row in list(runs).iter().flat_map(shown_rows) {
         let Some(headline) = row.get("headline") else { continue };
         let [call, work] = ["call", "work"].map(|key| text(headline, key));
-        let (ours, peer, (_, ratio)) = (rate_of(row, "ours"), text(row, "peer"), ratio(row));
+        let peer = headline["peer"].as_str().unwrap_or(text(row, "peer"));
+        let (ours, (_, ratio)) = (rate_of(row, "ours"), ratio(row));
 
         table += &format!("| `{call}` | {work} | {ours} | {peer} | {ratio} |\n");
     }

@@ -41,8 +41,10 @@ const PORT: u16 = 9093;
 pub enum Way {
     /// On threads, beside plain tokio.
     Default,
-    /// As tasks of `LocalExecutor::tokio_uring`. Their helpers write, unless `KRAFTLOG_IO` is `uring`.
-    TokioUring,
+    /// As tasks of plain tokio, whose helpers write.
+    Helper,
+    /// As tasks of tokio-uring, which append through its ring.
+    Ring,
 }
 
 /// Running voters with a leader and a filled cluster.
@@ -66,24 +68,25 @@ impl Way {
     /// The ways of this machine. It prints what it leaves out.
     pub fn available() -> Vec<Way> {
         if Runtime::tokio_uring().is_none() {
-            println!("tokio-uring: skipped, it is not available");
-            return vec![Way::Default];
+            println!("ring: skipped, it is not available");
+            return vec![Way::Default, Way::Helper];
         }
-        vec![Way::Default, Way::TokioUring]
+        vec![Way::Default, Way::Helper, Way::Ring]
     }
 
     /// The name in reports.
     pub fn name(self) -> &'static str {
         match self {
             Way::Default => "default",
-            Way::TokioUring => "tokio-uring",
+            Way::Helper => "helper",
+            Way::Ring => "ring",
         }
     }
 
     fn runtime(self) -> Runtime {
         match self {
-            Way::Default => Runtime::tokio_with_timers(),
-            Way::TokioUring => Runtime::tokio_uring().expect("the way is available"),
+            Way::Default | Way::Helper => Runtime::tokio_with_timers(),
+            Way::Ring => Runtime::tokio_uring().expect("the way is available"),
         }
     }
 
@@ -91,7 +94,7 @@ impl Way {
     fn place_lane(self, node: MemberBuilder, runtime: &Runtime) -> MemberBuilder {
         match self {
             Way::Default => node,
-            Way::TokioUring => node.executor(runtime.executor()),
+            Way::Helper | Way::Ring => node.executor(runtime.executor()).backend(runtime.choice()),
         }
     }
 }
@@ -238,6 +241,12 @@ impl Voters {
         for id in ids(count) {
             let builder = way.place_lane(runtime.block_on(format_voter(dir, id, count)), runtime);
             let member = must(runtime.block_on(builder.start()), dir);
+            let backend = &member.open_report().backend;
+            assert!(
+                way != Way::Ring || backend.backend == "uring",
+                "the node does not use the ring: {backend}"
+            );
+
             voters.by_address.insert(format!("{}:{PORT}", host(id)), member);
         }
         voters

@@ -9,7 +9,7 @@
 //! - `,reader`: each voter runs [the loop of a broker](super::Reader), as a task beside the clients.
 //!
 //! Each row runs once for each [`Way`](super::Way). With `default`, the log lanes have threads. With
-//! `tokio-uring`, they are tasks.
+//! `helper` and `ring`, they are tasks, and only with `ring` do they append through io_uring.
 
 use super::Mix;
 use std::fmt;

@@ -9,6 +9,8 @@
 //!
 //! The rows:
 //!
+//! - *Restart of a voter*: from `MemberBuilder::start` until its loader has the image of the snapshot that it has
+//!   written itself. Kafka only loads that file.
 //! - *Checkpoint to image*: from a file in the page cache to an image that can be read, with checksums.
 //! - *Decoding alone*: `fold_file` reads, checks, and decodes every record of that file, and keeps nothing.
 //! - *A new image after one change*: 100,000 leader changes, each in another topic than the one before. The
@@ -36,6 +38,7 @@ mod tables;
 
 use checkpoint::Shape;
 use kraftlog_benches::place::{self, must};
+use kraftlog_benches::quorum::Restart;
 use kraftlog_benches::{cluster, page, subject};
 use peer::Peer;
 use run::Run;
@@ -62,8 +65,14 @@ fn main() -> ExitCode {
             println!("decode={}", run::decode(Path::new(file)));
             return ExitCode::SUCCESS;
         }
+        ["--restart", dir] => {
+            println!("{}", run::restart(Path::new(dir)));
+            return ExitCode::SUCCESS;
+        }
         _ => {
-            eprintln!("usage: image [--quick | --once CHECKPOINT [LOG] | --decode CHECKPOINT]");
+            eprintln!(
+                "usage: image [--quick | --once CHECKPOINT [LOG] | --decode CHECKPOINT | --restart DIR]"
+            );
             return ExitCode::from(2);
         }
     };
@@ -81,6 +90,7 @@ fn main() -> ExitCode {
 fn compare(rounds: usize) -> Option<Results> {
     let peer = &mut Peer::start(KAFKA, &["image".as_ref()]);
     Some(Results {
+        restart: restart(peer, rounds)?,
         mixed: measure(peer, Shape::Mixed, PARTITIONS, rounds)?,
         uniform: measure(peer, Shape::Uniform, PARTITIONS, rounds)?,
         tenfold: measure(peer, Shape::Mixed, 10 * PARTITIONS, rounds)?,
@@ -89,6 +99,23 @@ fn compare(rounds: usize) -> Option<Results> {
         most_replicas: measure(peer, Shape::MostReplicas, 1000, rounds)?,
         rounds,
     })
+}
+
+/// The sides take turns, as in [`measure`].
+fn restart(peer: &mut Peer, rounds: usize) -> Option<Measured> {
+    eprintln!("restart, {PARTITIONS} partitions");
+    let dir = place::fresh(place::beside_program());
+    let file = Restart::prepare(dir.path(), PARTITIONS as usize);
+    let this = must(std::env::current_exe(), &file);
+
+    let (mut kafka, mut ours) = (Vec::new(), Vec::new());
+    for _ in 0..WARM_UP_RUNS + rounds {
+        kafka.push(Run::parse(&peer.ask(&file.display().to_string())?, PARTITIONS));
+        ours.push(Run::parse(&output(&this, &["--restart".as_ref(), dir.path()]), PARTITIONS));
+    }
+
+    let [kafka, ours] = [kafka, ours].map(|runs| Run::median(&runs[WARM_UP_RUNS..]));
+    Some(Measured { partitions: PARTITIONS, kafka: Some(kafka), ours })
 }
 
 /// The sides take turns, so that a change in the speed of the machine affects all of them.

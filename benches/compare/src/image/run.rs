@@ -2,6 +2,7 @@
 
 use kraftlog_benches::input::Records;
 use kraftlog_benches::place::must;
+use kraftlog_benches::quorum::{Restart, Way};
 use kraftlog_benches::{clock, process, subject};
 use kraftlog_codecs::metadata::PartitionChangeRecord;
 use kraftlog_image::{Image, Replayer, Topic};
@@ -54,6 +55,12 @@ pub(crate) fn measure(path: &Path, log: Option<&Path>) -> String {
     format!(
         "partitions={partitions} load={load} bytes={bytes} peak={peak} write={write} replay={replay} sum={sum} change={change}"
     )
+}
+
+/// Restarts the voter in `dir`, and returns the line for [`Run::parse`]. The process must be new, as after a real restart.
+pub(crate) fn restart(dir: &Path) -> String {
+    let (spent, partitions) = Restart::of(dir, Way::Default).measure();
+    format!("partitions={partitions} load={}", spent.wall.as_secs_f64())
 }
 
 /// The time to read, check, and decode the file on two threads.

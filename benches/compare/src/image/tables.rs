@@ -12,6 +12,7 @@ pub(crate) struct Measured {
 }
 
 pub(crate) struct Results {
+    pub(crate) restart: Measured,
     pub(crate) mixed: Measured,
     pub(crate) uniform: Measured,
     pub(crate) tenfold: Measured,
@@ -22,15 +23,18 @@ pub(crate) struct Results {
 }
 
 impl Results {
-    pub(crate) fn figures(&self, kafka_version: &str) -> [Figure; 3] {
-        let sides = [&self.mixed.ours, self.mixed.kafka.as_ref().expect("Kafka has run")];
+    pub(crate) fn figures(&self, kafka_version: &str) -> [Figure; 4] {
         let (peer, partitions) = (format!("Kafka {kafka_version}"), f64::from(self.mixed.partitions));
         [
-            ("partitions per second", "load", partitions),
-            ("partitions per MiB", "bytes", partitions * f64::from(1 << 20)),
-            ("changes per second", "replay", crate::LOG_CHANGES as f64),
+            ("restart", &self.restart, "load", partitions),
+            ("partitions per second", &self.mixed, "load", partitions),
+            ("partitions per MiB", &self.mixed, "bytes", partitions * f64::from(1 << 20)),
+            ("changes per second", &self.mixed, "replay", crate::LOG_CHANGES as f64),
         ]
-        .map(|(name, cost, work)| Figure::of_costs(name, &peer, work, sides.map(|side| side.get(cost))))
+        .map(|(name, input, cost, work)| {
+            let sides = [&input.ours, input.kafka.as_ref().expect("Kafka has run")];
+            Figure::of_costs(name, &peer, work, sides.map(|side| side.get(cost)))
+        })
     }
 
     pub(crate) fn markdown(&self, kafka_version: &str) -> String {
@@ -47,6 +51,7 @@ impl Results {
         let each = |bytes| format!("{:.1} B", bytes / f64::from(crate::PARTITIONS));
         let (load, decode) = (ours.get("load"), ours.get("decode"));
         let rows = [
+            with_kafka("restart of a voter", &self.restart, "load", time, "- | -"),
             with_kafka("checkpoint to image", mixed, "load", time, "10 | 20"),
             with_kafka("the same, uniform input", uniform, "load", time, "- | -"),
             row(

@@ -60,8 +60,9 @@ fn fence(dir: &Path, partitions: usize, way: Way) -> String {
 }
 
 fn restart(dir: &Path, partitions: usize, way: Way) -> String {
-    let restart = Restart::prepare(dir, partitions, way);
-    summary(&Vec::from_iter((0..REPETITIONS).map(|_| restart.measure())))
+    Restart::prepare(dir, partitions);
+    let restart = Restart::of(dir, way);
+    summary(&Vec::from_iter((0..REPETITIONS).map(|_| restart.measure().0)))
 }
 
 fn summary(times: &[Spent]) -> String {

@@ -43,7 +43,7 @@ const PEER: &str = "raft-rs 0.7.0";
 /// These are compared without and with `,reader`.
 const PEER_ROWS: [&str; 4] = ["1x0x10000x1x1", "3x0x10000x1x1", "3x0x100000x64x1", "1x0x1000000x8x1000"];
 /// Another side starts each round.
-const ROUNDS: usize = 3;
+const ROUNDS: usize = 5;
 const TURN_TIME: Duration = Duration::from_secs(5);
 
 struct Options {
@@ -54,7 +54,7 @@ struct Options {
 }
 
 fn main() -> ExitCode {
-    let Some(Options { length, mut rows, events, page }) = parse(std::env::args().skip(1)) else {
+    let Some(Options { length, rows, events, page }) = parse(std::env::args().skip(1)) else {
         eprintln!("{USAGE}");
         return ExitCode::from(2);
     };
@@ -62,14 +62,17 @@ fn main() -> ExitCode {
     let dir = place::fresh(place::beside_program());
     let (base, ways) = (dir.path(), Way::available());
     println!("files in {}; {}", base.display(), machine::describe(base));
-    if let Some(page) = &page {
-        rows.retain(|row| ways.iter().any(|way| page.contains(&name(*row, *way), PEER)));
-    }
+    let is_wanted =
+        |&(row, way): &(Row, Way)| page.as_ref().is_none_or(|page| page.contains(&name(row, way), PEER));
 
     let mut figures = Vec::new();
     for rows in rows.chunk_by(|one, next| one.without_reader() == next.without_reader()) {
         let bare_row = rows[0].without_reader();
-        let sides = Vec::from_iter(rows.iter().flat_map(|&row| ways.iter().map(move |&way| (row, way))));
+        let sides = rows.iter().flat_map(|&row| ways.iter().map(move |&way| (row, way)));
+        let sides = Vec::from_iter(sides.filter(is_wanted));
+        if sides.is_empty() {
+            continue;
+        }
 
         println!("\n{bare_row}");
         if PEER_ROWS.contains(&bare_row.to_string().as_str()) {
