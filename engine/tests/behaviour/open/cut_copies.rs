@@ -26,6 +26,7 @@ on_every_backend! {
         config.role = Role::Observer;
         let (_log, report) = place.open_with(config);
 
+        assert!(report.to_string().contains("the copies have only the first 64 MiB"), "{report}");
         let kept = report.torn_tail.unwrap().kept;
         assert_eq!(kept.len(), 2, "{kept:?}");
         assert!(place.read(&kept[0]) == damaged);

@@ -6,6 +6,7 @@
 
 use crate::files::steps::FILE_MODE;
 use crate::values::ids::Offset;
+use crate::values::outcome::open_report::TornTail;
 use bytes::{Bytes, BytesMut};
 use kraftlog_io::{Disk, EntryKind, File, IoError, IoErrorKind, OpenHow, atomic};
 use std::ops::Range;
@@ -13,7 +14,7 @@ use std::path::{Path, PathBuf};
 
 /// Name of the folder.
 pub(crate) const CUT_DIR: &str = "kraftlog.cut";
-const CUT_BYTES_MAX: u64 = 64 << 20;
+const CUT_BYTES_MAX: u64 = TornTail::KEPT_BYTES_MAX;
 const CHUNK_BYTES: u64 = 1 << 20;
 /// Open holds this many removed bytes in memory, if the disk has no space for a copy. This is more than a group of appends.
 const HELD_BYTES_MAX: u64 = 16 << 20;
@@ -27,7 +28,7 @@ pub(super) struct End<'a> {
 }
 
 impl End<'_> {
-    pub(super) fn len(&self) -> u64 {
+    pub(super) fn len_bytes(&self) -> u64 {
         self.bytes.end - self.bytes.start
     }
 
@@ -49,11 +50,11 @@ pub(super) struct Held {
 /// # Errors
 /// Those of the disk.
 pub(super) async fn hold(disk: &dyn Disk, ends: &[End<'_>], now_ms: u128) -> Result<Vec<Held>, IoError> {
-    let total: u64 = ends.iter().map(End::len).sum();
+    let total: u64 = ends.iter().map(End::len_bytes).sum();
     let mut held = Vec::new();
     for end in ends.iter().filter(|_| total <= HELD_BYTES_MAX) {
         let file = disk.open(end.path, OpenHow::Read).await?;
-        let len = usize::try_from(end.len()).unwrap_or(usize::MAX);
+        let len = usize::try_from(end.len_bytes()).unwrap_or(usize::MAX);
         let bytes = file.read_at(end.bytes.start, len, BytesMut::new()).await?.freeze();
         held.push(Held { name: end.copy_name(now_ms), bytes });
     }
@@ -96,7 +97,9 @@ pub(super) async fn keep(
     ends: &[End<'_>],
     now_ms: u128,
 ) -> Result<Vec<PathBuf>, IoError> {
-    let mut bytes_left = ends.iter().map(End::len).sum::<u64>().min(CUT_BYTES_MAX);
+    debug_assert!(ends.is_sorted_by_key(|end| end.segment), "the beginning of the cut comes first");
+
+    let mut bytes_left = ends.iter().map(End::len_bytes).sum::<u64>().min(CUT_BYTES_MAX);
     if bytes_left == 0 {
         return Ok(Vec::new());
     }
@@ -111,7 +114,7 @@ pub(super) async fn keep(
         if bytes_left == 0 {
             break;
         }
-        let len = end.len().min(bytes_left);
+        let len = end.len_bytes().min(bytes_left);
         bytes_left -= len;
 
         let path = dir.join(end.copy_name(now_ms));

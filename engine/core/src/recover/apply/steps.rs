@@ -116,7 +116,7 @@ impl Apply<'_> {
             ends.push(End { segment: later.base, path: &later.path, bytes: 0..later.len });
         }
         ends.retain(|end| !end.bytes.is_empty());
-        let bytes = ends.iter().map(End::len).sum();
+        let bytes = ends.iter().map(End::len_bytes).sum();
         let file = self.disk.open(&known.path, OpenHow::Write).await?;
         let (mut kept, held) = self.keep(&ends, &*file, at.data_end).await?;
         for later in survey.after_truncation.iter().rev() {

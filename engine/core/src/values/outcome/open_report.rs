@@ -233,6 +233,11 @@ impl fmt::Display for OutdatedVote {
     }
 }
 
+impl TornTail {
+    /// The size of all copies of removed bytes together.
+    pub(crate) const KEPT_BYTES_MAX: u64 = 64 << 20;
+}
+
 impl fmt::Display for TornTail {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let TornTail { path, position, bytes, end, reason, kept } = self;
@@ -243,6 +248,9 @@ impl fmt::Display for TornTail {
         )?;
         for kept in kept {
             write!(f, "; they were copied to {}", kept.display())?;
+        }
+        if !kept.is_empty() && *bytes > TornTail::KEPT_BYTES_MAX {
+            write!(f, "; the copies have only the first {} MiB", TornTail::KEPT_BYTES_MAX >> 20)?;
         }
         if kept.is_empty() && *bytes > 0 {
             f.write_str("; the disk is full, so there is no copy of them")?;
