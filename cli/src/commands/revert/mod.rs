@@ -92,7 +92,7 @@ fn revert(
 
     let printed = match &wanted {
         Wanted::Earlier(_) => remarks::print(&plan, &revert, &cluster.image, args, out),
-        Wanted::Ending(ending) => remarks::print_skipped(ending, out),
+        Wanted::Ending(ending) => remarks::print_ending(ending, out),
     };
     let printed = printed.and_then(|()| print_states(args, revert.earlier, &cluster.image, out));
     let summary = Summary::new(args, &plan, id, command);

@@ -90,7 +90,8 @@ const SUSPENDED_TOPICS: Section = Section(
     "suspendedTopics",
     "Topics that stay suspended",
     &[
-        "Their retention is off. To end that, give each one line in the script, with its cleanup.policy and its retention.ms, and run it again.",
+        "The script has no retention.ms for them, so it stays -1. If a topic is meant to keep all records, write that value into its line.",
+        "Give each topic a line with its cleanup.policy, retention.ms, and retention.bytes. Then read the plan again.",
     ],
 );
 const STAYING: [&Section; 13] = [
@@ -128,7 +129,7 @@ pub(super) fn print(
 }
 
 /// What the end of a suspension leaves out.
-pub(super) fn print_skipped(ending: &Ending, out: &mut Output) -> Result<(), Failure> {
+pub(super) fn print_ending(ending: &Ending, out: &mut Output) -> Result<(), Failure> {
     let skipped = ending.skipped.iter().filter_map(|skipped| match skipped {
         Skipped::MissingTopic(topic) => Some((&MISSING_TOPICS, Name(topic).to_string())),
         Skipped::ChangedSetting(topic, key) => {
@@ -139,7 +140,8 @@ pub(super) fn print_skipped(ending: &Ending, out: &mut Output) -> Result<(), Fai
         }
         _ => None,
     });
-    let suspended = ending.suspended_topics.iter().map(|topic| (&SUSPENDED_TOPICS, Name(topic).to_string()));
+    let suspended =
+        ending.topics_without_retention.iter().map(|topic| (&SUSPENDED_TOPICS, Name(topic).to_string()));
 
     print_sections(&Vec::from_iter(skipped.chain(suspended)), out)
 }

@@ -163,7 +163,7 @@ impl<'a> Summary<'a> {
 
     fn without_items(&self, wanted: &Wanted<'_>) -> &'static str {
         match wanted {
-            Wanted::Ending(ending) if ending.suspended_topics.is_empty() => {
+            Wanted::Ending(ending) if ending.is_complete() => {
                 "Nothing to do: no setting of the script is still suspended."
             }
             Wanted::Ending(_) => {

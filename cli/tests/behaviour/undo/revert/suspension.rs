@@ -5,12 +5,14 @@ use super::super::run;
 use super::{Cluster, refusal};
 use crate::support::{ID, OTHER_ID, Ran};
 use kraftlog_codecs::metadata::ProducerIdsRecord;
+use kraftlog_codecs::names::SHARE_GROUP_STATE_TOPIC;
 use kraftlog_tests::leader::ALTER_CONFIGS;
 use kraftlog_tools::restore::{EPOCH_DISTANCE, SUSPENDED_SETTINGS};
 use serde_json::json;
 
 const OPTIONS: &str =
     "--add-config retention.ms=604800000,cleanup.policy=[compact,delete] --delete-config retention.bytes";
+const NOT_ENDED: &str = "the script does not end the suspension of the topics above";
 
 impl Cluster {
     /// The file `script` has a line for each topic.
@@ -104,8 +106,18 @@ fn a_setting_that_is_no_longer_suspended_stays_and_another_key_is_set() {
 fn a_limit_is_not_set_beside_a_policy_that_the_script_does_not_have() {
     let cluster = Cluster::suspended(1);
     cluster.append(vec![config(2, "t1", "cleanup.policy", Some("compact,delete"))]);
-    cluster.write_script(ID, 0, "--topic t1 --add-config cleanup.policy=compact,retention.ms=1\n");
+    cluster.write_script(ID, 0, "--topic t1 --add-config cleanup.policy=compact,retention.bytes=1\n");
 
+    let ran = cluster.end(
+        "--yes",
+        0,
+        "cleanup.policy somebody has changed since the restore: retention.bytes of topic t1",
+    );
+    // A line with the present policy would set the limit.
+    assert!(ran.out.contains(NOT_ENDED) && !ran.out.contains("Give each topic a line"), "{}", ran.out);
+    assert!(cluster.facts().contains("topic t1 retention.bytes=-1"));
+
+    cluster.write_script(ID, 0, "--topic t1 --add-config cleanup.policy=compact,retention.ms=1\n");
     cluster.end(
         "--yes",
         0,
@@ -118,25 +130,28 @@ fn a_limit_is_not_set_beside_a_policy_that_the_script_does_not_have() {
 #[test]
 fn each_topic_that_stays_suspended_is_named_until_its_line_is_complete() {
     let cluster = Cluster::suspended(5);
-    cluster.append(vec![config(2, "t1", "cleanup.policy", Some("compact,delete"))]);
-    // The script has another policy for t1, does not know the settings of t2, and lacks t3.
-    let lines = "--topic t1 --add-config cleanup.policy=delete,retention.ms=1\n\
+    cluster.append(named_topic(SHARE_GROUP_STATE_TOPIC, id(6), 1, &SUSPENDED_SETTINGS));
+    // The script has only the policy of t1, does not know the settings of t2, and lacks t3.
+    let lines = "--topic t1 --add-config cleanup.policy=[compact,delete]\n\
                  --topic t2 --delete-config unclean.leader.election.enable\n";
     let meant = "--topic t4 --add-config retention.ms=-1\n--topic t5 --add-config cleanup.policy=compact\n";
     cluster.write_script(ID, 0, &format!("{lines}{meant}"));
 
-    cluster.end("--yes", 0, "Topics that stay suspended: t1; t2; t3\n").expect(0, "2 changes done");
-    let again = cluster.end("--yes", 0, "the script does not end the suspension of the topics above");
+    cluster.end("--yes", 0, "Topics that stay suspended: t1; t2; t3\n").expect(0, "3 changes done");
+    let again = cluster.end("--yes", 0, NOT_ENDED);
     assert!(!again.out.contains("Nothing to do"), "{}", again.out);
-    let sections = cluster.end("--output json", 0, "").lines("stays");
-    let last = sections.last().unwrap();
-    assert!(last["what"] == "suspendedTopics" && last["names"] == json!(["t1", "t2", "t3"]), "{last}");
+    let [section] = &cluster.end("--output json", 0, "").lines("stays")[..] else { panic!("one section") };
+    assert!(
+        section["what"] == "suspendedTopics" && section["names"] == json!(["t1", "t2", "t3"]),
+        "{section}"
+    );
 
-    let complete =
-        |topic| format!("--topic {topic} --add-config cleanup.policy=[compact,delete],retention.ms=9\n");
-    cluster.write_script(ID, 0, &(["t1", "t2", "t3"].map(complete).concat() + meant));
-    let done = cluster.end("--yes", 0, "5 changes done");
-    assert!(!done.out.contains("stay suspended"), "{}", done.out);
+    let settings = "cleanup.policy=[compact,delete],retention.ms=9,retention.bytes=9";
+    let complete = ["t1", "t2", "t3"].map(|topic| format!("--topic {topic} --add-config {settings}\n"));
+    cluster.write_script(ID, 0, &(complete.concat() + meant));
+    let plan = cluster.end("", 0, "8 changes planned");
+    assert!(!plan.out.contains("stay suspended"), "{}", plan.out);
+    cluster.follow(&plan, "To apply", "").expect(0, "8 changes done");
     cluster.end("--yes", 0, "Nothing to do");
 }
 

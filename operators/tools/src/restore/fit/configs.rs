@@ -7,7 +7,7 @@ use kraftlog_image::{ConfigValue, Image, Settings};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-pub(in super::super) const UNCLEAN_ELECTION: &str = "unclean.leader.election.enable";
+pub(super) const UNCLEAN_ELECTION: &str = "unclean.leader.election.enable";
 const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 
 /// What every topic of a user gets until the operator ends the suspension. Kafka's own topics get only the first.
@@ -77,7 +77,7 @@ impl Internal {
 }
 
 /// The part of [`SUSPENDED_SETTINGS`] that this topic gets.
-pub(super) fn suspended(name: &str) -> &'static [(&'static str, &'static str)] {
+pub(in super::super) fn suspended(name: &str) -> &'static [(&'static str, &'static str)] {
     if Internal::of(name).is_some() { &SUSPENDED_SETTINGS[..1] } else { &SUSPENDED_SETTINGS }
 }
 

@@ -62,7 +62,7 @@ mod topic;
 mod transactions;
 
 pub use configs::{EarlierSettings, SUSPENDED_SETTINGS};
-pub(super) use configs::{TopicConfigs, UNCLEAN_ELECTION, configs_in, copy_of};
+pub(super) use configs::{TopicConfigs, configs_in, copy_of, suspended};
 pub use doubt::{Doubt, FitError, ReplicaSide, TopicSide};
 pub(super) use guard_ids::{GuardRequest, NewDirectoryId};
 pub(super) use input::LastFit;

@@ -1,12 +1,14 @@
 //! The state that a script asks of a running cluster. A revert to that state ends the suspension.
 
-use super::super::fit::{SUSPENDED_SETTINGS, UNCLEAN_ELECTION};
+use super::super::fit::{SUSPENDED_SETTINGS, suspended};
 use super::script::{ScriptError, SettingsScript};
 use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};
 use kraftlog_codecs::metadata::{ConfigRecord, MetadataRecord};
 use kraftlog_image::effects::CLEANUP_POLICY;
 use kraftlog_image::{ConfigResource, ConfigValue, Image, Replayer, Topic};
 use std::collections::BTreeSet;
+
+const RETENTION_MS: &str = "retention.ms";
 
 /// The end of a suspension.
 #[derive(Debug, Clone)]
@@ -16,8 +18,8 @@ pub struct Ending {
     pub wanted: Image,
     /// What the script has, and that state does not.
     pub skipped: Vec<Skipped>,
-    /// The topics whose retention is still suspended in that state, in the order of their names.
-    pub suspended_topics: Vec<String>,
+    /// The topics whose `retention.ms` stays suspended, because the script does not name it.
+    pub topics_without_retention: Vec<String>,
     live: Image,
 }
 
@@ -73,7 +75,7 @@ impl SettingsScript {
             for (key, wanted) in settings.iter().filter(|(key, _)| differs(key)) {
                 if was_set(key) {
                     skipped.push(Skipped::ChangedSetting(topic.clone(), key.clone()));
-                } else if has_other_policy && ["retention.ms", "retention.bytes"].contains(&key.as_str()) {
+                } else if has_other_policy && [RETENTION_MS, "retention.bytes"].contains(&key.as_str()) {
                     skipped.push(Skipped::LimitOfOtherPolicy(topic.clone(), key.clone()));
                 } else {
                     records.push(record(topic, key, wanted.as_deref()).ok_or(ScriptError::TooLarge)?);
@@ -82,38 +84,56 @@ impl SettingsScript {
         }
 
         let wanted = with_records(live, &records).ok_or(ScriptError::TooLarge)?;
-        let suspended_topics = self.suspended_topics(&wanted, &skipped);
-        Ok(Ending { wanted, skipped, suspended_topics, live: live.clone() })
+        let topics_without_retention = self.topics_without_retention(&wanted, &skipped);
+        Ok(Ending { wanted, skipped, topics_without_retention, live: live.clone() })
     }
 
-    fn suspended_topics(&self, wanted: &Image, skipped: &[Skipped]) -> Vec<String> {
-        let with_skipped_limit = skipped.iter().filter_map(|skipped| match skipped {
-            Skipped::LimitOfOtherPolicy(topic, _) => Some(topic.as_str()),
-            Skipped::MissingTopic(_) | Skipped::ChangedSetting(..) => None,
-        });
-        let all = wanted.topics().iter().map(Topic::name);
-        let without_limit = all.filter(|topic| self.lacks_retention_of(topic, wanted));
+    /// A topic with a skipped limit is left out: a new line with its present policy would apply that limit.
+    fn topics_without_retention(&self, wanted: &Image, skipped: &[Skipped]) -> Vec<String> {
+        let with_skipped_limit = BTreeSet::from_iter(skipped.iter().filter_map(Skipped::topic_of_limit));
+        let names = wanted.topics().iter_by_name().map(Topic::name);
 
-        let sorted = BTreeSet::from_iter(with_skipped_limit.chain(without_limit));
-        sorted.into_iter().map(str::to_owned).collect()
+        let names =
+            names.filter(|name| !with_skipped_limit.contains(name) && self.lacks_retention_of(name, wanted));
+        names.map(str::to_owned).collect()
     }
 
     /// True if the topic keeps all records as the suspension has set it, and the script does not ask for that.
     fn lacks_retention_of(&self, topic: &str, wanted: &Image) -> bool {
-        let line = self.topics.get(topic);
-        if line.is_some_and(|settings| settings.contains_key("retention.ms")) {
-            return false;
-        }
-
-        // A line ends the suspension of unclean elections even if the other settings are not known.
-        let mut settings =
-            SUSPENDED_SETTINGS.iter().filter(|(key, _)| line.is_none() || *key != UNCLEAN_ELECTION);
         let resource = ConfigResource::topic(topic);
-        settings.all(|(key, suspended)| value(wanted, &resource, key) == Some(suspended))
+        let is_suspended = |(key, suspended): &(&str, &str)| value(wanted, &resource, key) == Some(suspended);
+        let Some(retention) = suspended(topic).iter().find(|(key, _)| *key == RETENTION_MS) else {
+            return false;
+        };
+
+        match self.topics.get(topic) {
+            Some(line) => {
+                let may_delete =
+                    value(wanted, &resource, CLEANUP_POLICY).is_none_or(|list| list.contains("delete"));
+                may_delete && is_suspended(retention) && !line.contains_key(RETENTION_MS)
+            }
+            // It may be newer than the restore, and have some of these values on purpose.
+            None => suspended(topic).iter().all(is_suspended),
+        }
+    }
+}
+
+impl Skipped {
+    fn topic_of_limit(&self) -> Option<&str> {
+        match self {
+            Skipped::LimitOfOtherPolicy(topic, _) => Some(topic),
+            Skipped::MissingTopic(_) | Skipped::ChangedSetting(..) => None,
+        }
     }
 }
 
 impl Ending {
+    /// False if a limit is skipped, or if the script lacks the retention of a suspended topic.
+    pub fn is_complete(&self) -> bool {
+        self.topics_without_retention.is_empty()
+            && self.skipped.iter().all(|part| part.topic_of_limit().is_none())
+    }
+
     /// True if it changes this config. Select only these for the revert, because others may change the rest meanwhile.
     pub fn changes(&self, resource: &ConfigResource, name: &str) -> bool {
         value(&self.live, resource, name) != value(&self.wanted, resource, name)
