@@ -82,8 +82,9 @@ impl Changes {
             (None, _) => true,
             (Some(before), Some(narrator)) => {
                 let lines = narrator.lines;
-                if !span_lines::sentences(&before, span, narrator, out)? {
-                    // The difference of a single record lacks nothing.
+                let has_all_steps = span_lines::tell_steps(&before, span, narrator, out)?;
+                if !has_all_steps {
+                    // Nothing can have been undone within a single record.
                     if gap.is_none() && offsets.end - offsets.start > 1 {
                         warn(&offsets, WITHOUT_STEPS, out)?;
                     }

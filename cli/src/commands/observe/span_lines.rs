@@ -27,7 +27,7 @@ struct PlaceView {
 }
 
 /// As `history` does. False if the batches of the span do not have all of its steps.
-pub(super) fn sentences(
+pub(super) fn tell_steps(
     before: &Image,
     span: &Span,
     narrator: &mut Narrator,
