@@ -107,7 +107,7 @@ fn restart(criterion: &mut Criterion) {
                     Restart::prepare(dir, IMAGE_PARTITIONS as usize);
                     Restart::of(dir, way)
                 });
-                bencher.iter_custom(|count| (0..count).map(|_| restart.measure().0.wall).sum());
+                bencher.iter_custom(|count| (0..count).map(|_| restart.measure().spent.wall).sum());
             });
         });
     }

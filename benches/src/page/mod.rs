@@ -184,7 +184,7 @@ mod tests {
         let rows = list(&runs).iter().flat_map(|run| list(&run["rows"]));
 
         for row in rows.filter(|row| row.get("headline").is_some()) {
-            assert!(!row["ratio"].is_null(), "measure {} again, with --missing", row["name"]);
+            assert!(!row["ratio"].is_null(), "{} has no figure; run benches/page again", row["name"]);
         }
     }
 

@@ -14,7 +14,7 @@ mod turn;
 pub use fencing::Fencing;
 pub use load::{Load, Mix};
 pub use reader::Reader;
-pub use restart::Restart;
+pub use restart::{Restart, Restarted};
 pub use row::Row;
 pub use turn::{Length, Turn};
 

@@ -21,6 +21,14 @@ pub struct Restart {
     config: NodeConfig,
 }
 
+/// One restart.
+pub struct Restarted {
+    /// Until the loader had the image.
+    pub spent: Spent,
+    /// The number of partitions in that image.
+    pub partitions: usize,
+}
+
 impl Restart {
     /// Fills a voter in the empty directory `dir`, writes its snapshot, and stops it. Returns the file of that snapshot.
     pub fn prepare(dir: &Path, partitions: usize) -> PathBuf {
@@ -39,11 +47,11 @@ impl Restart {
         Restart { runtime: way.runtime(), way, config: must(config(dir, NodeId(1), 1).build(), dir) }
     }
 
-    /// Starts the voter. Returns what that took, and the number of partitions in its image. Its close does not count.
+    /// Starts the voter. Its close does not count.
     ///
     /// # Panics
     /// If the image is not that of the snapshot.
-    pub fn measure(&self) -> (Spent, usize) {
+    pub fn measure(&self) -> Restarted {
         clock::rest(REST);
         let builder = self.way.place_lane(Member::builder(self.config.clone()), &self.runtime);
 
@@ -57,6 +65,6 @@ impl Restart {
         let loaded_end = member.loader().loaded_snapshot().map(|id| id.end_offset);
         assert_eq!(loaded_end, Some(member.ends().end), "the snapshot has all records");
         self.runtime.block_on(member.close()).expect("the node closes");
-        (spent, image.topics().partition_count())
+        Restarted { spent, partitions: image.topics().partition_count() }
     }
 }

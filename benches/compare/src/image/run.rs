@@ -2,7 +2,7 @@
 
 use kraftlog_benches::input::Records;
 use kraftlog_benches::place::must;
-use kraftlog_benches::quorum::{Restart, Way};
+use kraftlog_benches::quorum::{Restart, Restarted, Way};
 use kraftlog_benches::{clock, process, subject};
 use kraftlog_codecs::metadata::PartitionChangeRecord;
 use kraftlog_image::{Image, Replayer, Topic};
@@ -59,7 +59,7 @@ pub(crate) fn measure(path: &Path, log: Option<&Path>) -> String {
 
 /// Restarts the voter in `dir`, and returns the line for [`Run::parse`]. The process must be new, as after a real restart.
 pub(crate) fn restart(dir: &Path) -> String {
-    let (spent, partitions) = Restart::of(dir, Way::Default).measure();
+    let Restarted { spent, partitions } = Restart::of(dir, Way::Default).measure();
     format!("partitions={partitions} load={}", spent.wall.as_secs_f64())
 }
 

@@ -62,7 +62,7 @@ fn fence(dir: &Path, partitions: usize, way: Way) -> String {
 fn restart(dir: &Path, partitions: usize, way: Way) -> String {
     Restart::prepare(dir, partitions);
     let restart = Restart::of(dir, way);
-    summary(&Vec::from_iter((0..REPETITIONS).map(|_| restart.measure().0)))
+    summary(&Vec::from_iter((0..REPETITIONS).map(|_| restart.measure().spent)))
 }
 
 fn summary(times: &[Spent]) -> String {

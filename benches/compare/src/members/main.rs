@@ -42,7 +42,7 @@ Observers need at least two voters.";
 const PEER: &str = "raft-rs 0.7.0";
 /// These are compared without and with `,reader`.
 const PEER_ROWS: [&str; 4] = ["1x0x10000x1x1", "3x0x10000x1x1", "3x0x100000x64x1", "1x0x1000000x8x1000"];
-/// Another side starts each round.
+/// The side that starts changes from round to round.
 const ROUNDS: usize = 5;
 const TURN_TIME: Duration = Duration::from_secs(5);
 
