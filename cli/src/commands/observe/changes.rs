@@ -33,7 +33,7 @@ const STORE_WITHOUT_LINES_AFTER: Duration = Duration::from_secs(60);
 const NOT_PRINTED: &str = "were not printed, and the copy no longer has the state before them";
 const MERGED: &str = "could not be printed when they arrived, and follow as one difference. It lacks those that were undone in between";
 const WITHOUT_STEPS: &str = "came in a snapshot, or were too many to hold in memory, and follow as one difference. \
-    It lacks those that were undone in between. `kraftlog history` shows the steps that a log still has";
+    It lacks those that were undone in between. `kraftlog history DIR` shows them if this copy, the log of another node, or a backup still has the records";
 
 pub(crate) struct Changes {
     dir: PathBuf,

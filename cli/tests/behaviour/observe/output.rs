@@ -116,7 +116,7 @@ fn sentences_that_are_left_out_above_the_limit_get_a_warning_and_are_in_the_hist
     let warning = printed.lines().rfind(|line| line.contains(r#""kind":"warning""#)).expect("a warning");
     let warning: serde_json::Value = serde_json::from_str(warning).unwrap();
     assert!(warning["firstOffset"] == first && warning["lastOffset"] == first + 1, "{warning}");
-    assert!(warning["text"].as_str().unwrap().contains("`kraftlog history`"), "{warning}");
+    assert!(warning["text"].as_str().unwrap().contains("`kraftlog history DIR`"), "{warning}");
 
     let history = place.run(&["history", "copy", "--since", &first.to_string()]).expect(0, "");
     assert_eq!(history.out.matches("brief").count(), 2, "{}", history.out);
