@@ -14,7 +14,6 @@ use std::path::{Path, PathBuf};
 
 /// Name of the folder.
 pub(crate) const CUT_DIR: &str = "kraftlog.cut";
-const CUT_BYTES_MAX: u64 = TornTail::KEPT_BYTES_MAX;
 const CHUNK_BYTES: u64 = 1 << 20;
 /// Open holds this many removed bytes in memory, if the disk has no space for a copy. This is more than a group of appends.
 const HELD_BYTES_MAX: u64 = 16 << 20;
@@ -99,7 +98,7 @@ pub(super) async fn keep(
 ) -> Result<Vec<PathBuf>, IoError> {
     debug_assert!(ends.is_sorted_by_key(|end| end.segment), "the beginning of the cut comes first");
 
-    let mut bytes_left = ends.iter().map(End::len_bytes).sum::<u64>().min(CUT_BYTES_MAX);
+    let mut bytes_left = ends.iter().map(End::len_bytes).sum::<u64>().min(TornTail::KEPT_BYTES_MAX);
     if bytes_left == 0 {
         return Ok(Vec::new());
     }
@@ -107,7 +106,7 @@ pub(super) async fn keep(
     // Room is made only once, so that no copy of this cut removes another one.
     let dir = part_dir.join(CUT_DIR);
     atomic::create_dir_durably(disk, &dir).await?;
-    remove_oldest(disk, &dir, CUT_BYTES_MAX - bytes_left).await?;
+    remove_oldest(disk, &dir, TornTail::KEPT_BYTES_MAX - bytes_left).await?;
 
     let mut kept = Vec::new();
     for end in ends {
