@@ -48,7 +48,7 @@ impl Quorum {
         let (leader, others) = (&members[0], Vec::from_iter(&members[1..]));
         let leadership = lead(leader, &others);
 
-        quorum.place.shell("cp -r d1 copy").expect(0, "");
+        quorum.copy_running_node(1, "copy");
 
         let topic = TopicRecord { name: TOPIC, topic_id: Uuid::from_halves(1, 2), ..TopicRecord::default() };
         let commit = leadership.append([topic]).unwrap();
@@ -67,6 +67,16 @@ impl Quorum {
 
     pub(crate) fn start(&self, id: i32) -> Member {
         self.try_start(id).unwrap()
+    }
+
+    /// Copies the directory of a node that has no append in progress.
+    pub(crate) fn copy_running_node(&self, id: i32, copy: &str) {
+        let start = Instant::now();
+
+        // The node replaces its small files after an append, and `cp` fails if a temporary file vanishes.
+        while self.place.shell(&format!("rm -rf {copy} && cp -r d{id} {copy}")).code != 0 {
+            assert!(start.elapsed() < WAIT_MAX, "the directory of node {id} cannot be copied");
+        }
     }
 
     /// Runs two steps of a plan that makes the quorum dynamic: the restore, and the change of the node's configuration.

@@ -91,7 +91,7 @@ fn node_with_copies() -> Quorum {
     for (count, record) in (1..).zip(history()) {
         block_on(member.unchecked_log().append_records(leadership.epoch(), [record]).unwrap().durable())
             .unwrap();
-        quorum.place.shell(&format!("cp -r d1 copy{count}")).expect(0, "");
+        quorum.copy_running_node(1, &format!("copy{count}"));
     }
     stop(member);
     quorum

@@ -153,13 +153,15 @@ fn quorum_with_a_damaged_vote(voters: i32) -> Quorum {
 #[test]
 fn the_advice_for_a_damaged_vote_brings_one_of_three_voters_back() {
     let quorum = quorum_with_a_damaged_vote(3);
-    let [one, three] = [1, 3].map(|id| quorum.start(id));
-    let leadership = members::lead(&one, &[&three]);
 
+    // These steps compare the files of all nodes, so none may run.
     imitate_kafkas_scripts(&quorum.place);
     for command in way(&quorum.place, &["-c", "c2"], "replace") {
         follow(&quorum.place, &command);
     }
+
+    let [one, three] = [1, 3].map(|id| quorum.start(id));
+    let leadership = members::lead(&one, &[&three]);
     let two = quorum.start(2);
     members::fetch_until(&one, &[&two, &three], || !two.is_new_voter());
 

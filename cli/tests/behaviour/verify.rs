@@ -5,13 +5,18 @@ use super::support::Place;
 use kraftlog_io::DirLock;
 use kraftlog_tests::fixtures::{PART_DIR, captures};
 use serde_json::Value;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Runs a command that must change nothing. Returns its exit code and its JSON output.
 pub(crate) fn unchanged_json(place: &Place, args: &[&str]) -> (i32, Value) {
     let before = place.tree();
     let ran = place.run(&[args, &["--output", "json"]].concat());
-    assert!(place.tree() == before, "{args:?} has changed something");
+
+    let after = place.tree();
+    let paths = before.keys().chain(after.keys());
+    let changed = BTreeSet::from_iter(paths.filter(|&path| before.get(path) != after.get(path)));
+    assert!(changed.is_empty(), "{args:?} has changed {changed:?}");
+
     (ran.code, serde_json::from_str(&ran.out).unwrap_or_else(|_| ran.err.into()))
 }
 
