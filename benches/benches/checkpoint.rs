@@ -8,6 +8,7 @@ use kraftlog_benches::quorum::{Restart, Way};
 use kraftlog_benches::subject::{self, BACKENDS, Subject, refusal};
 use kraftlog_benches::{bare, cluster};
 use kraftlog_io::BackendChoice;
+use std::cell::LazyCell;
 use std::num::NonZeroUsize;
 use std::time::Duration;
 
@@ -99,16 +100,16 @@ fn restart(criterion: &mut Criterion) {
     group.warm_up_time(Duration::from_millis(200)).measurement_time(Duration::from_secs(5));
     group.throughput(Throughput::Elements(IMAGE_PARTITIONS as u64));
 
+    // A run whose filter leaves this group out does not make the cluster.
+    let prepared = LazyCell::new(|| Restart::prepare(base.path(), IMAGE_PARTITIONS as usize));
+
     for way in Way::available() {
-        place::in_new_dir(base.path(), |dir| {
-            let mut restart = None;
-            group.bench_function(way.name(), |bencher| {
-                let restart = restart.get_or_insert_with(|| {
-                    Restart::prepare(dir, IMAGE_PARTITIONS as usize);
-                    Restart::of(dir, way)
-                });
-                bencher.iter_custom(|count| (0..count).map(|_| restart.measure().spent.wall).sum());
-            });
+        let restart = LazyCell::new(|| {
+            LazyCell::force(&prepared);
+            Restart::of(base.path(), way)
+        });
+        group.bench_function(way.name(), |bencher| {
+            bencher.iter_custom(|count| (0..count).map(|_| restart.measure().spent.wall).sum());
         });
     }
     group.finish();

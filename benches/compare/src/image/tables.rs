@@ -23,11 +23,10 @@ pub(crate) struct Results {
 }
 
 impl Results {
-    pub(crate) fn figures(&self, kafka_version: &str) -> [Figure; 4] {
+    pub(crate) fn figures(&self, kafka_version: &str) -> [Figure; 3] {
         let (peer, partitions) = (format!("Kafka {kafka_version}"), f64::from(self.mixed.partitions));
         [
             ("restart", &self.restart, "load", partitions),
-            ("partitions per second", &self.mixed, "load", partitions),
             ("partitions per MiB", &self.mixed, "bytes", partitions * f64::from(1 << 20)),
             ("changes per second", &self.mixed, "replay", crate::LOG_CHANGES as f64),
         ]

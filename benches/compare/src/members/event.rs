@@ -37,17 +37,24 @@ impl Event {
     /// Prints one line for each way.
     pub(crate) fn run(self, base: &Path, ways: &[Way]) {
         match self {
-            Event::Fence(partitions) => println!("\nfence={partitions}"),
-            Event::Restart(partitions) => println!("\nrestart={partitions}"),
+            Event::Fence(partitions) => {
+                println!("\nfence={partitions}");
+                print_each(ways, |way| in_new_dir(base, |dir| fence(dir, partitions, way)));
+            }
+            Event::Restart(partitions) => {
+                println!("\nrestart={partitions}");
+                in_new_dir(base, |dir| {
+                    Restart::prepare(dir, partitions);
+                    print_each(ways, |way| restart(dir, way));
+                });
+            }
         }
+    }
+}
 
-        for &way in ways {
-            let result = in_new_dir(base, |dir| match self {
-                Event::Fence(partitions) => fence(dir, partitions, way),
-                Event::Restart(partitions) => restart(dir, partitions, way),
-            });
-            println!("  {:<19} {result}", way.name());
-        }
+fn print_each(ways: &[Way], measure: impl Fn(Way) -> String) {
+    for &way in ways {
+        println!("  {:<19} {}", way.name(), measure(way));
     }
 }
 
@@ -59,8 +66,7 @@ fn fence(dir: &Path, partitions: usize, way: Way) -> String {
     format!("{}, {} changes", summary(&times), changes[REPETITIONS - 1])
 }
 
-fn restart(dir: &Path, partitions: usize, way: Way) -> String {
-    Restart::prepare(dir, partitions);
+fn restart(dir: &Path, way: Way) -> String {
     let restart = Restart::of(dir, way);
     summary(&Vec::from_iter((0..REPETITIONS).map(|_| restart.measure().spent)))
 }
