@@ -29,6 +29,7 @@ pub(super) struct Search {
     pub(super) named: Option<Address>,
     /// A controller has accepted the connection and the cluster id.
     pub(super) was_accepted: bool,
+    has_asked_again: bool,
     cluster_id: Option<String>,
     waits_for: WaitsFor,
 }
@@ -49,7 +50,14 @@ pub(super) enum Searched {
 
 impl Search {
     pub(super) fn new(address: Address) -> Search {
-        Search { address, named: None, was_accepted: false, cluster_id: None, waits_for: WaitsFor::Start }
+        Search {
+            address,
+            named: None,
+            was_accepted: false,
+            has_asked_again: false,
+            cluster_id: None,
+            waits_for: WaitsFor::Start,
+        }
     }
 
     pub(super) fn next(
@@ -61,14 +69,7 @@ impl Search {
         let (waits_for, request) = match (&self.waits_for, event) {
             (WaitsFor::Start, _) => {
                 self.cluster_id = copy.map(|copy| &copy.cluster_id).or(wishes.cluster_id.as_ref()).cloned();
-                // Nobody leads epoch 0, so every controller answers with the leader that it knows.
-                let sender =
-                    Sender { cluster_id: self.cluster_id.clone(), replica: None, epoch: Epoch::ZERO };
-                let high_watermark = FetchAnswer::NO_HIGH_WATERMARK;
-                (
-                    WaitsFor::Leader,
-                    Request::Fetch { sender, position: EMPTY_LOG, high_watermark, bytes_max: 1 },
-                )
+                (WaitsFor::Leader, self.request_for_leader())
             }
             // This controller is asked first anyway: it may lead, and advertise an address that cannot be reached from here.
             (WaitsFor::Leader, Event::Answered(Response::NotLeader(named))) => {
@@ -94,6 +95,13 @@ impl Search {
                 self.address = other.ok_or_else(|| event.into_error(&self.address, None))?;
                 (WaitsFor::Quorum, Request::DescribeQuorum)
             }
+            // It may have won since its first answer. Only the address that it names shows which listener is ours.
+            (WaitsFor::Quorum, Event::Answered(Response::Quorum(_)))
+                if self.named.is_none() && !self.has_asked_again =>
+            {
+                self.has_asked_again = true;
+                (WaitsFor::Leader, self.request_for_leader())
+            }
             (WaitsFor::Quorum, Event::Answered(Response::Quorum(quorum))) => {
                 return self.join(quorum, copy, wishes);
             }
@@ -102,6 +110,13 @@ impl Search {
         };
         self.waits_for = waits_for;
         Ok(Searched::Next(Action::Ask(self.address.clone(), request)))
+    }
+
+    /// Nobody leads epoch 0, so every controller answers with the leader that it knows.
+    fn request_for_leader(&self) -> Request {
+        let sender = Sender { cluster_id: self.cluster_id.clone(), replica: None, epoch: Epoch::ZERO };
+        let high_watermark = FetchAnswer::NO_HIGH_WATERMARK;
+        Request::Fetch { sender, position: EMPTY_LOG, high_watermark, bytes_max: 1 }
     }
 
     fn join(

@@ -245,6 +245,38 @@ fn the_addresses_of_another_listener_are_not_learned() {
     assert_eq!(tried, [11, 12]);
 }
 
+/// The observer took the first listener for its own, and at the next election advised to change `security.protocol`.
+#[test]
+fn a_controller_that_wins_between_two_requests_adds_no_address_of_another_listener() {
+    let (mut world, mut ports) = (World::new(1), Vec::new());
+    (world.config.once, world.config.connection.controllers) = (false, vec![address(12)]);
+
+    world.run(MINUTE, |asked| {
+        ports.push(asked.to.port);
+        match asked.quorum.answer(&address(2), asked.request) {
+            _ if ports.len() == 1 => Ok(Response::NotLeader(None)),
+            _ if ports.len() > 20 => Err(ControllerFault::Closed),
+            Response::NotLeader(Some(_)) => Ok(Response::NotLeader(Some(address(12)))),
+            response => Ok(response),
+        }
+    });
+
+    assert_eq!(check(&world.disk, &world.quorum).end.0, world.quorum.end());
+    ports.dedup();
+    assert_eq!(ports, [12]);
+}
+
+#[test]
+fn a_leader_that_names_no_address_is_followed() {
+    let mut world = World::new(1);
+    world.config.connection.controllers = vec![address(2)];
+
+    world.catch_up_with(|asked| match honest(asked)? {
+        Response::NotLeader(_) => Ok(Response::NotLeader(None)),
+        response => Ok(response),
+    });
+}
+
 #[test]
 fn the_id_of_an_observer_that_has_stopped_is_free() {
     let mut world = World::new(1);
