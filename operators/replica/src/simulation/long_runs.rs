@@ -227,39 +227,36 @@ fn only_a_controller_that_knows_a_leader_can_say_that_the_cluster_is_old() {
     }
 }
 
-#[test]
-fn the_addresses_of_another_listener_are_not_learned() {
-    let (mut world, mut ports) = (World::new(1), Vec::new());
-    (world.config.once, world.config.connection.controllers) = (false, vec![address(11)]);
+/// Runs a service on a second listener, which has the ports 11 to 13. The first `leaderless` answers name no leader, and each request after
+/// the twentieth fails. Returns the port of each request.
+fn ports_asked_on_second_listener(world: &mut World, bootstrap: i32, leaderless: usize) -> Vec<u16> {
+    let mut ports = Vec::new();
+    (world.config.once, world.config.connection.controllers) = (false, vec![address(bootstrap)]);
+
     world.run(MINUTE, |asked| {
         ports.push(asked.to.port);
         match asked.quorum.answer(&address(i32::from(asked.to.port) % 10), asked.request) {
+            _ if ports.len() <= leaderless => Ok(Response::NotLeader(None)),
             _ if ports.len() > 20 => Err(ControllerFault::Closed),
             Response::NotLeader(Some(_)) => Ok(Response::NotLeader(Some(address(12)))),
             response => Ok(response),
         }
     });
-    let mut tried = ports.split_off(21);
+    ports
+}
+
+#[test]
+fn the_addresses_of_another_listener_are_not_learned() {
+    let mut tried = ports_asked_on_second_listener(&mut World::new(1), 11, 0).split_off(21);
     tried.sort_unstable();
     tried.dedup();
     assert_eq!(tried, [11, 12]);
 }
 
-/// The observer took the first listener for its own, and at the next election advised to change `security.protocol`.
 #[test]
 fn a_controller_that_wins_between_two_requests_adds_no_address_of_another_listener() {
-    let (mut world, mut ports) = (World::new(1), Vec::new());
-    (world.config.once, world.config.connection.controllers) = (false, vec![address(12)]);
-
-    world.run(MINUTE, |asked| {
-        ports.push(asked.to.port);
-        match asked.quorum.answer(&address(2), asked.request) {
-            _ if ports.len() == 1 => Ok(Response::NotLeader(None)),
-            _ if ports.len() > 20 => Err(ControllerFault::Closed),
-            Response::NotLeader(Some(_)) => Ok(Response::NotLeader(Some(address(12)))),
-            response => Ok(response),
-        }
-    });
+    let mut world = World::new(1);
+    let mut ports = ports_asked_on_second_listener(&mut world, 12, 1);
 
     assert_eq!(check(&world.disk, &world.quorum).end.0, world.quorum.end());
     ports.dedup();
