@@ -58,6 +58,8 @@ fn append(log: &MetadataLog, bytes: usize) -> Result<(), AppendError> {
 }
 
 /// Runs on a thread of its own, because a filter cannot be removed.
+///
+/// Open the log in `run`, so that its threads have the filter too. A caller writes its own append only if the log lane sleeps.
 fn while_refused<T: Send>(call: i64, errno: Errno, run: impl FnOnce() -> T + Send) -> T {
     while_refused_if(call, Vec::new(), errno, run)
 }
@@ -83,24 +85,28 @@ const REFUSALS: [Errno; 5] = [Errno::NOSYS, Errno::PERM, Errno::INVAL, Errno::NO
 #[test]
 fn small_appends_continue_with_plain_calls() {
     for errno in REFUSALS {
-        let (dir, log) = open();
-        // Enough for zeros ahead, which the log writes in a pause.
-        (0..400).for_each(|_| append(&log, 4).unwrap());
-        let (rt, _) = ThreadRt::open(dir.path(), BackendChoice::Portable).unwrap();
-        block_on(rt.sleep(Duration::from_millis(100)));
-        while_refused(PWRITEV2, errno, || (0..50).for_each(|_| append(&log, 4).unwrap()));
-        append(&log, 4).unwrap();
-        log.close_blocking().unwrap();
+        while_refused(PWRITEV2, errno, || {
+            let (dir, log) = open();
+            // Enough for zeros ahead, which the log writes in a pause.
+            (0..400).for_each(|_| append(&log, 4).unwrap());
+            let (rt, _) = ThreadRt::open(dir.path(), BackendChoice::Portable).unwrap();
+            block_on(rt.sleep(Duration::from_millis(100)));
+
+            (0..50).for_each(|_| append(&log, 4).unwrap());
+            log.close_blocking().unwrap();
+        });
     }
 }
 
 #[test]
 fn large_appends_continue_without_an_early_begin() {
     for errno in REFUSALS {
-        let (_dir, log) = open();
-        while_refused(SYNC_FILE_RANGE, errno, || append(&log, 3 << 20).unwrap());
-        append(&log, 3 << 20).unwrap();
-        log.close_blocking().unwrap();
+        while_refused(SYNC_FILE_RANGE, errno, || {
+            let (_dir, log) = open();
+            append(&log, 3 << 20).unwrap();
+            append(&log, 3 << 20).unwrap();
+            log.close_blocking().unwrap();
+        });
     }
 }
 
@@ -108,10 +114,12 @@ fn large_appends_continue_without_an_early_begin() {
 #[test]
 fn a_disk_that_fails_before_the_sync_of_a_large_append_fences_the_log() {
     for errno in [Errno::IO, Errno::NOSPC] {
-        let (_dir, log) = open();
-        let failed = while_refused(SYNC_FILE_RANGE, errno, || append(&log, 3 << 20));
-        assert!(matches!(failed, Err(AppendError::Fenced(_))), "{errno:?}: {failed:?}");
-        assert!(matches!(append(&log, 4), Err(AppendError::Fenced(_))));
+        while_refused(SYNC_FILE_RANGE, errno, || {
+            let (_dir, log) = open();
+            let failed = append(&log, 3 << 20);
+            assert!(matches!(failed, Err(AppendError::Fenced(_))), "{errno:?}: {failed:?}");
+            assert!(matches!(append(&log, 4), Err(AppendError::Fenced(_))));
+        });
     }
 }
 
