@@ -240,6 +240,8 @@ fn a_sound_log_reports_no_missing_vote_and_a_damaged_one_no_advice_for_a_node() 
     let is_snapshot = |path: &PathBuf| path.extension().is_some_and(|end| end == "checkpoint");
     let (snapshot, mut bytes) = files(folder.path()).into_iter().find(|(path, _)| is_snapshot(path)).unwrap();
     bytes[70] ^= 1;
+    // A snapshot is read-only.
+    fs::remove_file(&snapshot).unwrap();
     fs::write(snapshot, bytes).unwrap();
 
     let error = try_open(folder.path()).unwrap_err();

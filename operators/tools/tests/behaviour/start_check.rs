@@ -98,9 +98,13 @@ fn the_settings_of_the_quorum_get_the_verdict_of_each_server() {
         ("bootstrap.servers=1@c:1", &[(Stops, Warning)]),
     ];
 
+    // The check asks the real machine whether this user may create the directory.
+    let parent = tempfile::tempdir().unwrap();
+    let dir = parent.path().join("node").display().to_string();
+
     for (line, expected) in rows {
         let text = format!(
-            "process.roles=broker\nnode.id=5\ncontroller.listener.names=C\ncontroller.quorum.voters=1@c:1\nlog.dirs=/node\ncontroller.quorum.{line}"
+            "process.roles=broker\nnode.id=5\ncontroller.listener.names=C\ncontroller.quorum.voters=1@c:1\nlog.dirs={dir}\ncontroller.quorum.{line}"
         );
         let config = NodeConfig::from_properties(&Properties::parse(text.as_bytes()).unwrap()).unwrap();
         let runs = config.timers().is_ok();
