@@ -85,7 +85,7 @@ const REFUSALS: [Errno; 5] = [Errno::NOSYS, Errno::PERM, Errno::INVAL, Errno::NO
 #[test]
 fn small_appends_continue_with_plain_calls() {
     for errno in REFUSALS {
-        while_refused(PWRITEV2, errno, || {
+        let (_dir, log) = while_refused(PWRITEV2, errno, || {
             let (dir, log) = open();
             // Enough for zeros ahead, which the log writes in a pause.
             (0..400).for_each(|_| append(&log, 4).unwrap());
@@ -93,20 +93,23 @@ fn small_appends_continue_with_plain_calls() {
             block_on(rt.sleep(Duration::from_millis(100)));
 
             (0..50).for_each(|_| append(&log, 4).unwrap());
-            log.close_blocking().unwrap();
+            (dir, log)
         });
+        append(&log, 4).unwrap();
+        log.close_blocking().unwrap();
     }
 }
 
 #[test]
 fn large_appends_continue_without_an_early_begin() {
     for errno in REFUSALS {
-        while_refused(SYNC_FILE_RANGE, errno, || {
-            let (_dir, log) = open();
+        let (_dir, log) = while_refused(SYNC_FILE_RANGE, errno, || {
+            let (dir, log) = open();
             append(&log, 3 << 20).unwrap();
-            append(&log, 3 << 20).unwrap();
-            log.close_blocking().unwrap();
+            (dir, log)
         });
+        append(&log, 3 << 20).unwrap();
+        log.close_blocking().unwrap();
     }
 }
 
