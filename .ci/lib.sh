@@ -1,8 +1,8 @@
 # shellcheck shell=bash
 # What the checks in this folder share.
 
-# The newest released commit. Its public API must stay. It has that of the earlier releases, but for the changes that its `docs/upgrading.md` lists.
-export RELEASED=22257f02f41cee0222d11907575d806d62f62e30
+# The newest released commit. The checks of the API compare with it.
+export RELEASED=982bdb971255dfc60fce03dfd38fa8eda42350ee
 # `lint-scripts` leaves out the scripts of this release.
 export RELEASED_BEFORE_SHELLCHECK=20c419b5bc393cd1144b3102570425141c86491c
 # The exit status of a check that this machine cannot do, and what it prints.

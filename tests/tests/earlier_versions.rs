@@ -9,16 +9,17 @@ use kraftlog::codecs::metadata::{MetadataRecord, TopicRecord};
 use kraftlog::codecs::properties::Properties;
 use kraftlog::codecs::uuid::Uuid;
 use kraftlog::io::BackendChoice;
+use kraftlog::io::rt::block_on;
 use kraftlog::node::{Node, NodeConfig, StartOptions};
 use kraftlog::{
-    Epoch, Isolation, LogConfig, MetadataDir, MetadataLog, NodeId, Offset, Role, Scanned, SnapshotId,
-    VoterSet,
+    Epoch, Isolation, LogConfig, MetadataDir, MetadataLog, NodeId, Offset, Replayed, Role, Scanned,
+    SnapshotId, VoterSet,
 };
 use kraftlog_tests::fixtures;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-const FIXTURES: [&str; 17] = [
+const FIXTURES: [&str; 20] = [
     "5798dd5-closed",
     "5798dd5-killed",
     "20c419b-closed",
@@ -36,6 +37,18 @@ const FIXTURES: [&str; 17] = [
     "22257f0-closed",
     "22257f0-killed",
     "22257f0-damaged",
+    "982bdb9-closed",
+    "982bdb9-killed",
+    "982bdb9-damaged",
+];
+
+/// The logs of `open_alone`.
+const ALONE_FIXTURES: [&str; 5] = [
+    "982bdb9-alone-closed",
+    "982bdb9-alone-killed",
+    "982bdb9-alone-freed",
+    "982bdb9-alone-emptied",
+    "982bdb9-alone-snapshot",
 ];
 
 /// Epoch and value of records, by offset.
@@ -48,13 +61,15 @@ struct Acknowledged {
     vote: String,
     start: i64,
     end: i64,
-    topics: Records,
+    records: Records,
     /// Each epoch with its end offset.
     epochs: Vec<(i32, i64)>,
     /// Each voter set with its offset.
     voters: Vec<(i64, String)>,
     /// Each snapshot with its number of topics.
     snapshots: Vec<(SnapshotId, i64)>,
+    /// The records in the snapshot of a program.
+    state: Vec<Vec<u8>>,
 }
 
 #[test]
@@ -78,6 +93,8 @@ fn an_observer_reads_everything_only_if_an_earlier_version_has_recorded_damage()
         ("3c8d9fc-damaged", Scanned::All),
         ("22257f0-closed", Scanned::Tail),
         ("22257f0-damaged", Scanned::All),
+        ("982bdb9-closed", Scanned::Tail),
+        ("982bdb9-damaged", Scanned::All),
     ] {
         let dir = fixtures::capture(&format!("earlier-versions/{name}")).unpack();
         let mut config = LogConfig::default();
@@ -87,6 +104,31 @@ fn an_observer_reads_everything_only_if_an_earlier_version_has_recorded_damage()
         assert_eq!(report.scanned, scanned, "{name}: {report}");
         check_log(&log, &acknowledged(name));
         log.close_blocking().expect("the log closes");
+    }
+}
+
+#[test]
+fn logs_of_open_alone_replay_each_record_and_continue() {
+    for name in ALONE_FIXTURES {
+        println!("{name}");
+        let dir = fixtures::capture(&format!("earlier-versions/{name}")).unpack();
+        let mut expected = acknowledged(name);
+
+        // The second round finds what the first one appended.
+        for _ in 0..2 {
+            let opened = block_on(MetadataLog::open_alone(dir.dir(), LogConfig::for_own_records()));
+            let (log, report) = opened.expect("the log opens");
+            assert!(report.torn_tail.is_none(), "{report}");
+            assert!(report.is_quiet() || name.ends_with("killed"), "{report}");
+            assert_eq!((log.start_offset().0, log.durable_end().0), (expected.start, expected.end));
+            assert_eq!(block_on(replayed(&log)), (expected.state.clone(), expected.records.clone()));
+
+            let (epoch, record) = (log.last_epoch(), own_record(expected.end));
+            log.append_records_and_wait(epoch, [&record]).expect("it becomes durable");
+            expected.records.insert(expected.end, (epoch.0, record));
+            expected.end += 1;
+            log.close_blocking().expect("the log closes");
+        }
     }
 }
 
@@ -134,8 +176,13 @@ fn acknowledged(name: &str) -> Acknowledged {
             "vote" => all.vote = rest.to_owned(),
             "offsets" => (all.start, all.end) = (number(0), number(1)),
             "topics" => {
-                all.topics.extend((0..number(3)).map(|n| (number(0) + n, (epoch(1), topic(number(2) + n)))))
+                all.records.extend((0..number(3)).map(|n| (number(0) + n, (epoch(1), topic(number(2) + n)))))
             }
+            "records" => {
+                let offsets = number(0)..number(0) + number(2);
+                all.records.extend(offsets.map(|offset| (offset, (epoch(1), own_record(offset)))));
+            }
+            "state" => all.state.push(words[2..].join(" ").into_bytes()),
             "epoch" => all.epochs.push((epoch(0), number(1))),
             "voters" => all.voters.push((number(0), words[1].to_owned())),
             "snapshot" => all.snapshots.push((SnapshotId::new(number(0), epoch(1)), number(2))),
@@ -143,7 +190,7 @@ fn acknowledged(name: &str) -> Acknowledged {
         }
     }
     // The writer has deleted what is below the log start.
-    all.topics.retain(|offset, _| *offset >= all.start);
+    all.records.retain(|offset, _| *offset >= all.start);
     all.epochs.retain(|(_, end)| *end > all.start);
     all.snapshots.retain(|(id, _)| id.end_offset.0 >= all.start);
     all
@@ -156,6 +203,26 @@ fn topic(number: i64) -> Vec<u8> {
         TopicRecord { name: &name, topic_id: Uuid::from_halves(9, number as _), ..TopicRecord::default() };
     MetadataRecord::Topic(topic).encode(0, &mut record).expect("a valid record");
     record
+}
+
+/// The record that the writer of a log of `open_alone` makes for this offset.
+fn own_record(offset: i64) -> Vec<u8> {
+    format!("{offset:r>300}").into_bytes()
+}
+
+/// The records of the snapshot, and those of the log.
+async fn replayed(log: &MetadataLog) -> (Vec<Vec<u8>>, Records) {
+    let (mut replay, mut state, mut found) = (log.replay(None), Vec::new(), Records::new());
+    loop {
+        match replay.next().await.expect("the log is sound") {
+            Replayed::Batch(batch) if batch.snapshot().is_some() => {
+                state.extend(records(batch.bytes()).into_values().map(|(_, value)| value));
+            }
+            Replayed::Batch(batch) => found.extend(records(batch.bytes())),
+            Replayed::CaughtUp(_) => return (state, found),
+            _ => {}
+        }
+    }
 }
 
 fn start(dir: &Path, backend: BackendChoice) -> Node {
@@ -197,8 +264,8 @@ fn check_log(log: &MetadataLog, expected: &Acknowledged) {
         let fetched = log.read_blocking(Offset(offset), Isolation::Uncommitted, 1).expect("a batch");
         found.insert(offset, records(&fetched.bytes).remove(&offset).expect("the batch has the offset"));
     }
-    for (offset, topic) in &expected.topics {
-        assert_eq!(found.get(offset), Some(topic), "offset {offset}");
+    for (offset, record) in &expected.records {
+        assert_eq!(found.get(offset), Some(record), "offset {offset}");
     }
     for &(epoch, end) in &expected.epochs {
         let found = log.end_offset_for_epoch(Epoch(epoch));
@@ -256,7 +323,7 @@ fn lead_and_append(log: &MetadataLog, epoch: i32, expected: &mut Acknowledged) {
     let change = log.become_leader_blocking(Epoch(epoch), me, &[1, 2, 5].map(NodeId)).expect("a new epoch");
     assert_eq!(change.durable_blocking().expect("it becomes durable").first.0, expected.end);
     let appended = log.append_records_and_wait(Epoch(epoch), [topic(1000)]).expect("it becomes durable");
-    expected.topics.insert(appended.first.0, (epoch, topic(1000)));
+    expected.records.insert(appended.first.0, (epoch, topic(1000)));
     expected.end = appended.end().0;
     expected.epochs.push((epoch, expected.end));
     expected.vote = format!("{epoch} led by Some(1)");

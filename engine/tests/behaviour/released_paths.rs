@@ -1,4 +1,4 @@
-// Each public path of the crate `kraftlog` in commit 22257f0. `tests/released-api/renew` has written this file.
+// Each public path of the crate `kraftlog` in commit 982bdb9. `tests/released-api/renew` has written this file.
 #![allow(deprecated, unused_imports, reason = "each path must only exist")]
 
 mod always {
@@ -8,6 +8,7 @@ mod always {
     use kraftlog::CleaningFailure as _;
     use kraftlog::CloseError as _;
     use kraftlog::CloseReport as _;
+    use kraftlog::Commit as _;
     use kraftlog::Cut as _;
     use kraftlog::DeleteError as _;
     use kraftlog::DirError as _;
@@ -33,13 +34,16 @@ mod always {
     use kraftlog::LeadError as _;
     use kraftlog::Leader as _;
     use kraftlog::LeaderChangeError as _;
+    use kraftlog::Leadership as _;
     use kraftlog::LogConfig as _;
     use kraftlog::LogConfigError as _;
     use kraftlog::LostEnd as _;
+    use kraftlog::Member as _;
     use kraftlog::MetadataDir as _;
     use kraftlog::MetadataLog as _;
     use kraftlog::Metrics as _;
     use kraftlog::NoSpace as _;
+    use kraftlog::NodeConfig as _;
     use kraftlog::NodeId as _;
     use kraftlog::Offset as _;
     use kraftlog::OpenError as _;
@@ -74,6 +78,55 @@ mod always {
     use kraftlog::VoterSet as _;
     use kraftlog::WaitError as _;
     use kraftlog::Watch as _;
+    use kraftlog::bare_log as _;
+    use kraftlog::bare_log::AppendError as _;
+    use kraftlog::bare_log::Appended as _;
+    use kraftlog::bare_log::CleaningFailure as _;
+    use kraftlog::bare_log::CloseError as _;
+    use kraftlog::bare_log::CloseReport as _;
+    use kraftlog::bare_log::DeleteError as _;
+    use kraftlog::bare_log::DirError as _;
+    use kraftlog::bare_log::EpochEnd as _;
+    use kraftlog::bare_log::EpochError as _;
+    use kraftlog::bare_log::Evidence as _;
+    use kraftlog::bare_log::Fenced as _;
+    use kraftlog::bare_log::FetchAnswer as _;
+    use kraftlog::bare_log::FetchError as _;
+    use kraftlog::bare_log::FetchOutcome as _;
+    use kraftlog::bare_log::Fetched as _;
+    use kraftlog::bare_log::FollowerAppend as _;
+    use kraftlog::bare_log::Isolation as _;
+    use kraftlog::bare_log::LeadError as _;
+    use kraftlog::bare_log::Leader as _;
+    use kraftlog::bare_log::LeaderChangeError as _;
+    use kraftlog::bare_log::LogConfigError as _;
+    use kraftlog::bare_log::LostEnd as _;
+    use kraftlog::bare_log::MetadataDir as _;
+    use kraftlog::bare_log::MetadataLog as _;
+    use kraftlog::bare_log::NoSpace as _;
+    use kraftlog::bare_log::OpenError as _;
+    use kraftlog::bare_log::OutdatedVote as _;
+    use kraftlog::bare_log::Permit as _;
+    use kraftlog::bare_log::QuorumStateFile as _;
+    use kraftlog::bare_log::QuorumWriteError as _;
+    use kraftlog::bare_log::ReadError as _;
+    use kraftlog::bare_log::Replay as _;
+    use kraftlog::bare_log::ReplayBatch as _;
+    use kraftlog::bare_log::ReplayConflict as _;
+    use kraftlog::bare_log::ReplayError as _;
+    use kraftlog::bare_log::Replayed as _;
+    use kraftlog::bare_log::RetentionHold as _;
+    use kraftlog::bare_log::Role as _;
+    use kraftlog::bare_log::Scanned as _;
+    use kraftlog::bare_log::StateFault as _;
+    use kraftlog::bare_log::Ticket as _;
+    use kraftlog::bare_log::TornTail as _;
+    use kraftlog::bare_log::TruncateError as _;
+    use kraftlog::bare_log::ValidAfter as _;
+    use kraftlog::bare_log::Validity as _;
+    use kraftlog::bare_log::VoteOutcome as _;
+    use kraftlog::bare_log::WaitError as _;
+    use kraftlog::bare_log::Watch as _;
     use kraftlog::bootstrap as _;
     use kraftlog::bootstrap::ActivateError as _;
     use kraftlog::bootstrap::Activated as _;
@@ -381,6 +434,7 @@ mod always {
     use kraftlog::image::Acl as _;
     use kraftlog::image::BatchPacker as _;
     use kraftlog::image::Broker as _;
+    use kraftlog::image::BrokerChange as _;
     use kraftlog::image::Change as _;
     use kraftlog::image::ConfigResource as _;
     use kraftlog::image::ConfigValue as _;
@@ -435,6 +489,7 @@ mod always {
     use kraftlog::image::internal as _;
     use kraftlog::image::internal::Editor as _;
     use kraftlog::image::internal::Refused as _;
+    use kraftlog::image::internal::is_shared as _;
     use kraftlog::image::is_secret_config as _;
     use kraftlog::inspect as _;
     use kraftlog::inspect::BadIndex as _;
@@ -660,6 +715,7 @@ mod always {
     use kraftlog::prelude::Leadership as _;
     use kraftlog::prelude::Member as _;
     use kraftlog::prelude::MetadataRecord as _;
+    use kraftlog::prelude::NewRecords as _;
     use kraftlog::prelude::NodeConfig as _;
     use kraftlog::prelude::NodeId as _;
     use kraftlog::prelude::Offset as _;
@@ -682,6 +738,7 @@ mod always {
     use kraftlog::quorum::Leadership as _;
     use kraftlog::quorum::Member as _;
     use kraftlog::quorum::MemberBuilder as _;
+    use kraftlog::quorum::NewRecords as _;
     use kraftlog::quorum::Peer as _;
     use kraftlog::quorum::QuorumError as _;
     use kraftlog::quorum::Records as _;

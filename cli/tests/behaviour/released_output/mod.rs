@@ -13,8 +13,8 @@
 //!
 //! Without `SNAPSHOTS`, this compares that binary with the files. Without `KRAFTLOG_BIN`, it records the binary of this build. Do that
 //! only for a new command, or for an intended change that breaks no script, such as a new key in JSON or a clearer message. Read the
-//! difference, and give its reason in the commit. An exit status, a key in JSON, and an option never change or disappear. A commit that
-//! only restructures code renews nothing.
+//! difference, and give its reason in the commit. An exit status, a key in JSON, or an option that the user docs show changes only
+//! where users gain, with its upgrade step in the changelog. A commit that only restructures code renews nothing.
 
 mod options;
 mod redaction;
