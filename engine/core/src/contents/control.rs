@@ -311,14 +311,22 @@ impl ControlChange {
 
 /// True for a control batch with voters or kraft.version, which open has to find again.
 pub(crate) fn changes_quorum(batch: &Batch<'_>) -> bool {
+    has_control_record(batch, |kind| matches!(kind, ControlType::KRaftVersion | ControlType::KRaftVoters))
+}
+
+/// True for the batch with which a leader of a quorum begins its epoch.
+pub(crate) fn changes_leader(batch: &Batch<'_>) -> bool {
+    has_control_record(batch, |kind| kind == ControlType::LeaderChange)
+}
+
+fn has_control_record(batch: &Batch<'_>, is_wanted: impl Fn(ControlType) -> bool) -> bool {
     if !batch.header().is_control() {
         return false;
     }
     let Ok(records) = batch.records() else { return false };
-    records.flatten().any(|record| {
-        let key = ControlKey::decode(record.key.unwrap_or_default());
-        key.is_ok_and(|key| matches!(key.kind, ControlType::KRaftVersion | ControlType::KRaftVoters))
-    })
+    records
+        .flatten()
+        .any(|record| ControlKey::decode(record.key.unwrap_or_default()).is_ok_and(|key| is_wanted(key.kind)))
 }
 
 /// Values by the offset from which they are in force.

@@ -304,6 +304,8 @@ impl Contents {
     pub(crate) fn truncate_state(&self, state: &mut State, to: NewEnd) {
         state.durable_end = state.durable_end.min(to.offset);
         state.last = to.last;
+        // The batches that follow are the old ones.
+        (state.next_epochs, state.may_have_zero_sectors) = (None, true);
         let keep = state.segments.partition_point(|segment| segment.base < to.offset).max(1);
         state.segments.truncate(keep);
         if let Some(active) = state.segments.last_mut() {
@@ -553,7 +555,7 @@ impl Contents {
     }
 
     /// What `kraftlog.state` says about this log. To be called when everything written is durable.
-    pub(crate) fn state(&self, clean: bool, checked_level: i16, group_bytes_max: u64) -> State {
+    pub(crate) fn state(&self, clean: bool, checked_level: i16) -> State {
         let segments = self.segments().map(|segment| SegmentLen { base: segment.base, bytes: segment.bytes });
         State {
             clean,
@@ -562,7 +564,6 @@ impl Contents {
             last: self.last,
             committed: self.committed(),
             checked_level,
-            group_bytes_max,
             segments: segments.collect(),
             epochs: self.epochs.entries().to_vec(),
             control: self.control.offsets().into_iter().filter(|offset| *offset >= self.start).collect(),

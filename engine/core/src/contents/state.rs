@@ -3,7 +3,7 @@
 //!
 //! *Evidence* is binding for open: the intent of a truncation in progress; the durable end, with offset,
 //! epoch, and CRC of its last batch; min(high watermark, durable end); the leader epochs below the durable
-//! end; the size of the largest group; whether the log was shortened, or changed by another process. *Hints* only save work, and are ignored if anything disagrees with
+//! end; what the file announces of the next groups; whether the log was shortened, or changed by another process. *Hints* only save work, and are ignored if anything disagrees with
 //! them: the clean flag, the log start, the lengths of the segments, the position of the last batch, the
 //! offsets of control records, and the marks.
 //!
@@ -74,6 +74,11 @@ pub(crate) struct State {
     /// No group since the last replacement of the file has more bytes. It bounds what a power failure can
     /// damage.
     pub(crate) group_bytes_max: u64,
+    /// False if no record since the open fills a sector with zeros.
+    pub(crate) may_have_zero_sectors: bool,
+    /// The batch at each of these offsets has this epoch, and no other batch after the durable end begins one. `None` in the files of
+    /// older builds, and during a truncation.
+    pub(crate) next_epochs: Option<Vec<EpochEntry>>,
     /// A full truncation to this snapshot has begun.
     pub(crate) intent: Option<SnapshotId>,
     /// All segments, oldest first; the length of the last one is that of its data.
@@ -106,6 +111,8 @@ impl State {
             committed: Offset::ZERO,
             checked_level: 0,
             group_bytes_max: GROUP_BYTES_MAX_UNKNOWN,
+            may_have_zero_sectors: true,
+            next_epochs: None,
             intent: None,
             segments: Vec::new(),
             epochs: Vec::new(),
@@ -131,6 +138,11 @@ impl State {
             let _ = writeln!(text, "start {}", self.start);
         }
         let _ = writeln!(text, "group-bytes-max {}", self.group_bytes_max);
+        let _ = writeln!(text, "zero-sectors {}", self.may_have_zero_sectors);
+        if let Some(entries) = &self.next_epochs {
+            let words = entries.iter().map(|entry| format!(" {}:{}", entry.epoch, entry.start_offset));
+            let _ = writeln!(text, "next-epochs{}", String::from_iter(words));
+        }
         if let Some(id) = &self.intent {
             let _ = writeln!(text, "truncating-to {} {}", id.end_offset, id.epoch);
         }
@@ -208,6 +220,8 @@ impl State {
             "committed" => self.committed = offset(word()?)?,
             "level" => self.checked_level = word()?.parse().ok()?,
             "group-bytes-max" => self.group_bytes_max = word()?.parse().ok()?,
+            "zero-sectors" => self.may_have_zero_sectors = word()?.parse().ok()?,
+            "next-epochs" => self.next_epochs = Some(words.map(epoch_and_start).collect::<Option<_>>()?),
             "truncating-to" => {
                 self.intent = Some(SnapshotId { end_offset: offset(word()?)?, epoch: epoch(word()?)? });
             }
@@ -238,10 +252,21 @@ impl State {
         before.epoch < last.epoch && before.start_offset < last.start_offset
     }
 
-    /// The leader epoch of the batch with an offset below the durable end; `None` for other offsets.
-    pub(crate) fn durable_epoch_at(&self, offset: Offset) -> Option<Epoch> {
-        if offset < self.durable_end { epoch_at(&self.epochs, offset) } else { None }
+    /// The leader epoch of the batch that begins at `base`, if that is below the durable end, or is announced.
+    pub(crate) fn epoch_of_batch(&self, base: Offset) -> Option<Epoch> {
+        if base < self.durable_end {
+            return epoch_at(&self.epochs, base);
+        }
+
+        let next = self.next_epochs.as_deref()?;
+        let found = next.binary_search_by_key(&base.0, |entry| entry.start_offset).ok()?;
+        Some(Epoch(next[found].epoch))
     }
+}
+
+fn epoch_and_start(word: &str) -> Option<EpochEntry> {
+    let (number, start) = word.split_once(':')?;
+    Some(EpochEntry { epoch: epoch(number)?.0, start_offset: offset(start)?.0 })
 }
 
 fn offset(word: &str) -> Option<Offset> {
@@ -271,6 +296,8 @@ mod tests {
             committed: Offset(66),
             checked_level: 29,
             group_bytes_max: 4096,
+            may_have_zero_sectors: false,
+            next_epochs: Some(vec![EpochEntry { epoch: 4, start_offset: 75 }]),
             intent: Some(SnapshotId::new(60, 2)),
             segments: vec![
                 SegmentLen { base: Offset(0), bytes: 100 },
@@ -332,10 +359,10 @@ mod tests {
     }
 
     #[test]
-    fn only_epochs_below_the_durable_end_are_known() {
-        let epochs = [(0, Some(1)), (49, Some(1)), (50, Some(3)), (69, Some(3)), (70, None)];
+    fn only_durable_and_announced_epochs_are_known() {
+        let epochs = [(0, Some(1)), (49, Some(1)), (50, Some(3)), (69, Some(3)), (70, None), (75, Some(4))];
         for (offset, epoch) in epochs {
-            assert_eq!(state().durable_epoch_at(Offset(offset)), epoch.map(Epoch), "offset {offset}");
+            assert_eq!(state().epoch_of_batch(Offset(offset)), epoch.map(Epoch), "offset {offset}");
         }
     }
 }

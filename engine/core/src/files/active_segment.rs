@@ -11,6 +11,7 @@
 use crate::contents::log::Contents;
 use crate::contents::observed::Observed;
 use crate::contents::segment::{Segment, encode_time_index};
+use crate::files::batch_start::shorten_segment;
 use crate::files::foreign_change::{ForeignChange, LastBytes, Look};
 use crate::files::steps::{FILE_MODE, SECTOR_BYTES, check_len_max};
 use crate::values::config::{LogConfig, Preallocation};
@@ -326,23 +327,23 @@ impl ActiveSegment {
     /// Removes what a failed write may have left after the data, and the reserve. On return this is durable: a refused
     /// append must not come back after a crash.
     pub(crate) async fn cut_back(&mut self, written: u64) -> Result<(), IoError> {
-        self.set_len(written).await?;
+        shorten_segment(&*self.file, written).await?;
+        self.shortened(written);
         self.file.sync_all().await
     }
 
     /// Removes the reserve, and makes everything durable.
     pub(crate) async fn trim_and_sync(&mut self, written: u64) -> Result<(), IoError> {
         if self.reserved > written {
-            self.set_len(written).await?;
+            self.file.set_len(written).await?;
+            self.shortened(written);
             self.file.sync_all().await?;
         }
         Ok(())
     }
 
-    async fn set_len(&mut self, written: u64) -> Result<(), IoError> {
-        self.file.set_len(written).await?;
+    fn shortened(&mut self, written: u64) {
         (self.len, self.reserved, self.zeroed) = (written, written, written);
-        Ok(())
     }
 
     /// Removes all entries from the index files. The files stay, because a full disk may have no space for new ones.

@@ -4,6 +4,7 @@
 //! index entries, and never during I/O.
 
 pub(crate) mod active_segment;
+pub(crate) mod batch_start;
 pub(crate) mod dir;
 mod dir_lock;
 pub(crate) mod foreign_change;

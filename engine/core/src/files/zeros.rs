@@ -17,9 +17,30 @@ pub fn is_zero(bytes: &[u8]) -> bool {
     len_before_zeros(bytes) == 0
 }
 
+/// False if these batches cannot fill a sector with zeros, wherever they are written. It reads only a small part of them.
+///
+/// The next batch can begin with 11 zeros, so 501 are enough. One of them is at a multiple of 500, with half of them on one side.
+pub(crate) fn may_fill_sector(batches: &[u8]) -> bool {
+    let half = &ZEROS[..250];
+    (500..batches.len())
+        .step_by(500)
+        .any(|at| batches[at] == 0 && (batches[at..].starts_with(half) || batches[..at].ends_with(half)))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn zeros_that_can_fill_a_sector_are_found_at_each_position() {
+        for start in 12..1500 {
+            for (zeros, is_found) in [(249, false), (501, true)] {
+                let mut bytes = vec![1; start];
+                bytes.resize(start + zeros, 0);
+                assert_eq!(may_fill_sector(&bytes), is_found, "{zeros} zeros from {start}");
+            }
+        }
+    }
 
     #[test]
     fn the_last_byte_that_is_not_zero_is_found_at_each_position() {

@@ -28,7 +28,6 @@ mod open_plan;
 mod reader;
 pub(crate) mod resume;
 mod tail;
-mod torn;
 mod visitor;
 
 pub use crate::recover::decide::choose_snapshot::SnapshotPlan;

@@ -4,7 +4,6 @@ use super::indexes::{BadIndex, IndexCheck};
 use super::log_files::LogFiles;
 use super::resume::{self, intact_batch};
 use super::tail::Tail;
-use super::torn;
 use super::visitor::{DamagedPlace, SegmentVisitor};
 use crate::contents::state::LastBatch;
 use crate::recover::decide::damage::Damage;
@@ -58,8 +57,7 @@ pub struct SegmentsRead {
 
 /// Gives each valid batch and each damaged place of the log to `visitor`. Memory is bounded by the largest batch and the index files.
 ///
-/// The rules are those of the open of a voter, except for one. A last batch that has all its bytes and a wrong CRC is damage here,
-/// because it may be committed. An open removes it as an interrupted write, as Kafka does, unless a file proves that it was durable.
+/// The rules are those of the open of a voter.
 ///
 /// ```
 /// # extern crate kraftlog_core as kraftlog;
@@ -211,8 +209,8 @@ impl<V: SegmentVisitor> Reader<'_, V> {
         position: u64,
         indexes: &mut IndexCheck,
     ) -> Result<Scanned, IoError> {
-        let (base, state) = (current.segment.base, self.files.found.current_state());
-        let expected = Expected { base, index_file: &[], check_records: false, state };
+        let (base, found) = (current.segment.base, &self.files.found);
+        let expected = Expected { base, index_file: &[], check_records: false, found };
         let start = SegmentStart { position, ..SegmentStart::front(base) };
 
         let visit = |position, batch: &Batch<'_>| {
@@ -262,8 +260,6 @@ impl<V: SegmentVisitor> Reader<'_, V> {
         scanned: &Scanned,
     ) -> Result<DataEnd, OpenError> {
         let Current { file, later, .. } = *current;
-        // Any later data makes this corruption. To search all of it for each damaged segment would take quadratic time.
-        let next_data = later.iter().find(|segment| segment.len > 0);
         let damage = Damage {
             fault,
             disk: self.disk,
@@ -272,18 +268,13 @@ impl<V: SegmentVisitor> Reader<'_, V> {
             path: file.path(),
             file,
             file_len: scanned.file_len,
-            later: next_data.map_or(later, std::slice::from_ref),
+            later,
             position: scanned.valid,
             gathered: &self.gathered,
             state: self.files.found.current_state(),
             epochs: self.files.epoch_checkpoint().unwrap_or_default(),
         };
-
-        let end = damage.judge().await?;
-        if next_data.is_some() || torn::was_complete(file, scanned.valid, self.gathered.end, end).await? {
-            return Err(damage.refusal(None));
-        }
-        Ok(end)
+        damage.judge().await
     }
 
     /// Reports the damage at the end of a scan, and returns the position of the next valid batch. `intact` is the batch at the damage, if

@@ -12,7 +12,7 @@ impl MetadataLog {
         self.shared().contents.with(|contents| contents.lowest_end())
     }
 
-    /// Records [`committed_end`](MetadataLog::committed_end) now. Otherwise the log does so at close, and after 30 seconds or 64 MiB of appends.
+    /// Records [`committed_end`](MetadataLog::committed_end) now. Otherwise the log does so at close, and about a second after an append.
     ///
     /// It is durable on return, unless the file could not be written, for example on a full disk. Then the log tries again at its usual time.
     ///

@@ -4,8 +4,9 @@
 //!
 //! | found | what open does |
 //! | --- | --- |
-//! | bad batch, nothing valid after it, not more data than one group | torn write: truncated, a copy kept in `kraftlog.cut/` |
-//! | bad batch, valid batches after it, all within one group, with a sector of zeros that the batch cannot have, not below the durable end | torn write: truncated |
+//! | bad batch that lacks its end or a sector, nothing valid after it, not more data than one group | torn write: truncated, a copy kept in `kraftlog.cut/` |
+//! | bad batch that lacks a sector, valid batches after it, all within one group, not below the durable end | torn write: truncated |
+//! | bad batch that has all its bytes | `CorruptBatch`, nothing is changed |
 //! | bad batch, but 61 or more bytes that are neither zeros nor the expected header, there or where the next batch begins | `CorruptBatch`, nothing is changed |
 //! | bad batch, anything else after it | `CorruptBatch`, nothing is changed |
 //! | complete batch whose base offset begins with zeros, in a sector that is zero from there | judged like a bad batch |
@@ -16,6 +17,7 @@
 //! | end before an offset in a file that a crash can leave so | reported; the file is corrected |
 //! | complete batch at a wrong offset, or of a lower epoch; segments that do not meet | refused |
 //! | complete batch of another epoch than `kraftlog.state` or the epoch checkpoint has for it | `WrongEpoch` |
+//! | batch that raises the epoch without a leader change, against the files in `read/epoch_witnesses.rs` | `WrongEpoch` |
 //! | gap below a complete snapshot, or anywhere in a log that a snapshot replaces | an unfinished delete: the segments before the gap are removed |
 //! | complete segments before the recorded log start | an unfinished delete: they stay until the next cleaning |
 //! | any of these cases, and the node is an observer | truncated at the first bad batch; the node fetches the rest again |

@@ -226,7 +226,8 @@ fn a_group_of_100_kb_uses_zeros_and_writes_none_itself() {
         for _ in 0..10 {
             append().await;
         }
-        assert_eq!(ops(&steps), [Op::Write, Op::Sync].repeat(10));
+        // One of them begins at the end of a sector, and syncs its first bytes alone.
+        assert_eq!(ops(&steps), [Op::Write, Op::Sync].repeat(11));
         machine.disk().clear_hook();
     });
 }

@@ -207,7 +207,7 @@ fn after_a_clean_close_a_lost_sector_is_named_by_open_or_by_the_first_read() {
 /// "Ten changes at the end of the log were damaged by a bad cable. The node removed them, and all had been
 /// acknowledged." One interrupted write has no more bytes than the largest group.
 #[test]
-fn damage_of_more_bytes_than_one_group_is_corruption_also_at_the_end_of_the_log() {
+fn wrong_bits_in_the_last_batches_are_corruption() {
     let (running, _) = small_groups();
     let good = running.read(Path::new(SEGMENT)).unwrap();
     let positions = positions(&good);
@@ -218,10 +218,8 @@ fn damage_of_more_bytes_than_one_group_is_corruption_also_at_the_end_of_the_log(
         }
         let disk = running.fork(1);
         disk.write(Path::new(SEGMENT), &bad).unwrap();
-        match try_open(&start(disk)) {
-            Ok((log, report)) => assert_eq!((damaged, log.end_offset()), (1, Offset(1999)), "{report}"),
-            Err(error) => assert_eq!((damaged, place(&error)), (10, Some(positions[1990] as u64)), "{error}"),
-        }
+        let error = try_open(&start(disk)).map(|(_, report)| report.to_string()).unwrap_err();
+        assert_eq!(place(&error), Some(positions[2000 - damaged] as u64), "{error}");
     }
 }
 

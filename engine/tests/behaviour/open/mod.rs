@@ -6,6 +6,7 @@ mod cut_copies;
 pub(crate) mod damaged_segment;
 mod full_disk;
 mod inspect;
+mod last_batch;
 pub(crate) mod lost_end;
 mod lost_end_after_crash;
 mod lost_sector;

@@ -58,13 +58,10 @@ on_every_backend! {
     fn any_torn_write_is_truncated_and_copied(place: &Place) {
         let good = ten_without_state(place);
         let one = size_of_one();
-        let mut bad_crc = good[9 * one..].to_vec();
-        bad_crc[one - 1] ^= 0x40;
-        let torn: [(&str, Vec<u8>); 5] = [
+        let torn: [(&str, Vec<u8>); 4] = [
             ("short header", good[9 * one..9 * one + 30].to_vec()),
             ("short frame", good[9 * one..9 * one + 9].to_vec()),
             ("short body", good[9 * one..10 * one - 6].to_vec()),
-            ("bad crc", bad_crc),
             ("too short for a batch", vec![0xff; 60]),
         ];
         for (name, tail) in torn {

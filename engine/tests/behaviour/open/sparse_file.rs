@@ -66,6 +66,7 @@ on_every_backend! {
     fn a_batch_that_is_mostly_a_hole_is_not_read(place: &Place) {
         let (place, faults) = place.faulty();
         let mut huge = batch(1, 1, 1);
+        huge.truncate(huge.len() - 11);
         huge[8..12].copy_from_slice(&i32::MAX.to_be_bytes());
         place.put_segment(0, &[batch(0, 1, 1), huge].concat());
         extend(&place, 3 * GIB);

@@ -28,6 +28,9 @@
 //! A small group in prepared space needs only one call, a write with `RWF_DSYNC`. Followers need not wait for
 //! it: until it is durable, they read the group from the tail cache, and never from the file.
 //!
+//! About one group in 100 needs a sync of its first bytes before that, for Kafka's sake (`files/batch_start.rs`). A log that is alone
+//! leaves it out.
+//!
 //! A helper without a ring also stays awake between two groups (`io/src/task/linger.rs`), which pays with 1 or
 //! 8 tasks. `io/src/system/route.rs` says which calls use a ring.
 //!
@@ -44,6 +47,7 @@
 //! The call needs new space only if the file shares blocks, as after `cp --reflink` on xfs.
 
 use crate::contents::checked::BatchSummary;
+use crate::files::batch_start::start_to_sync_first;
 use crate::lane::log_lane::roll::must_roll;
 use crate::lane::log_lane::shared_batches::share_batches;
 use crate::lane::patience::Expected;
@@ -177,7 +181,7 @@ impl LogLane {
     fn is_prepared(&self, group: Group) -> bool {
         !group.needs_roll
             && self.active.is_prepared(group.position, group.end(), self.shared.config.preallocation)
-            && self.state_file.allows(group.bytes as u64)
+            && self.is_announced(group)
             && self.shared.fenced().is_none()
     }
 
@@ -204,7 +208,9 @@ impl LogLane {
     }
 
     async fn prepare_space(&mut self, group: Group) -> Result<(), IoError> {
-        self.allow_group_bytes(group.bytes as u64).await?;
+        if !self.is_announced(group) {
+            self.announce(group).await.inspect_err(|_| self.state_file.announced.withdraw())?;
+        }
         move_for_write().await;
         self.active.reserve(group.position, group.bytes as u64, &self.shared.config).await
     }
@@ -214,24 +220,22 @@ impl LogLane {
         Group { appends: 1, bytes: appends(&self.pending).next().map_or(0, |op| op.bytes.len()), ..group }
     }
 
-    /// Before a group of this size is written, the durable state file must allow it: recovery accepts no more bytes than this as
-    /// a torn write.
-    async fn allow_group_bytes(&mut self, bytes: u64) -> Result<(), IoError> {
-        if self.state_file.allows(bytes) {
-            return Ok(());
-        }
-        let file = &mut self.state_file;
-        file.group_bytes_since = file.group_bytes_since.max(bytes.next_power_of_two());
-        if file.group_bytes_since > file.group_bytes_max
-            && let Err(cause) = self.write_state(false).await
-        {
-            if !self.is_full(&cause) {
-                return Err(cause);
+    fn is_announced(&self, group: Group) -> bool {
+        self.state_file.announced.includes(appends(&self.pending).take(group.appends), group.bytes as u64)
+    }
+
+    /// Replaces `kraftlog.state` by one with which the next open can judge this group.
+    async fn announce(&mut self, group: Group) -> Result<(), IoError> {
+        let announced = &mut self.state_file.announced;
+        *announced = announced.with(appends(&self.pending).take(group.appends), group.bytes as u64);
+
+        match self.write_state(false).await {
+            Err(cause) if self.is_full(&cause) => {
+                self.free_space().await?;
+                self.write_state(false).await
             }
-            self.free_space().await?;
-            self.write_state(false).await?;
+            written => written,
         }
-        Ok(())
     }
 
     fn when_to_publish(&self, group: Group) -> Publish {
@@ -260,6 +264,13 @@ impl LogLane {
         // A call that writes and syncs makes only its own bytes durable.
         debug_assert_eq!(contents.view().durable_end, contents.view().end, "an earlier group is not durable");
 
+        let file = &self.active.file;
+        if let Some(start) = start_to_sync_first(group.position, &bufs[0])
+            && !contents.with(|contents| contents.is_alone)
+        {
+            file.append_and_sync(group.position, &[start], None).await?;
+        }
+
         let when = self.when_to_publish(group);
         let publish = || {
             contents.progress(|contents| {
@@ -274,7 +285,6 @@ impl LogLane {
             });
         };
 
-        let file = &self.active.file;
         if when == Publish::DuringWrite {
             // `join` polls in order. Publish first, because a plain write blocks this thread. A task yields before
             // that, so that its ring already works while the contents change.
@@ -311,8 +321,7 @@ impl LogLane {
 
     /// Tells the callers of a group that it is durable, in order.
     fn answer(&mut self, group: Group, now: Duration) {
-        self.state_file.bytes_since += group.bytes as u64;
-        self.state_file.appended_at = now;
+        self.state_file.appended(group.bytes as u64, now);
         let metrics = &self.shared.metrics;
         Metrics::add(&metrics.groups_committed, 1);
         Metrics::add(&metrics.bytes_appended, group.bytes as u64);
@@ -423,6 +432,6 @@ pub(crate) fn newest_epoch<'a>(written: Epoch, waiting: impl Iterator<Item = &'a
 }
 
 /// The appends at the front of the pending operations.
-fn appends(pending: &VecDeque<LogOp>) -> impl Iterator<Item = &AppendOp> {
+fn appends(pending: &VecDeque<LogOp>) -> impl Iterator<Item = &AppendOp> + Clone {
     pending.iter().map_while(|op| if let LogOp::Append(op) = op { Some(op) } else { None })
 }

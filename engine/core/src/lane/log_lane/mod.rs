@@ -15,6 +15,7 @@ mod gather;
 pub(crate) mod move_start;
 mod new_voter;
 mod other_process;
+mod pause;
 mod replace;
 pub(crate) mod roll;
 pub(crate) mod run;

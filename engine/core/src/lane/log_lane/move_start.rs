@@ -42,8 +42,6 @@ impl LogLane {
     async fn record_start(&mut self) {
         // Until it is replaced.
         self.epochs_on_disk = None;
-        // No append comes before the state file: if all its segments are removed, open takes that for the work of Kafka.
-        self.state_file.group_bytes_max = 0;
         if let Err(cause) = self.write_start().await
             && cause.kind() == IoErrorKind::NoSpace
             && self.free_space().await.is_ok()
@@ -53,7 +51,8 @@ impl LogLane {
     }
 
     async fn write_start(&mut self) -> Result<(), IoError> {
-        self.write_state(false).await?;
+        // No append comes before the state file: if all its segments are removed, open takes that for the work of Kafka.
+        self.write_state(false).await.inspect_err(|_| self.state_file.announced.withdraw())?;
         self.write_epochs().await
     }
 }

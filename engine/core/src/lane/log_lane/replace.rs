@@ -189,7 +189,7 @@ impl LogLane {
         let state = self.state(false, |_, state| state.intent = Some(id));
         self.replace_or_free(STATE_FILE, &state).await?;
         // The next append replaces the file first, whatever happens now: an intent that stays could hide lost records.
-        self.state_file.group_bytes_max = 0;
+        self.state_file.announced.withdraw();
         Ok(())
     }
 

@@ -1,7 +1,7 @@
 //! When a new active segment begins, and how.
 //!
-//! Order: truncate the reserve of the old segment and sync it; create the new files; sync the directory; then the first
-//! write. A crash leaves the old segment complete, and perhaps an empty new one.
+//! Order: truncate the reserve of the old segment and sync it; create the new files; sync the directory; `kraftlog.state`; then
+//! the first write. A crash leaves the old segment complete, and perhaps an empty new one.
 
 use crate::contents::checked::Summaries;
 use crate::contents::segment::{INDEX_ENTRIES_MAX, Segment, TIME_ENTRIES_MAX};
@@ -68,6 +68,8 @@ impl LogLane {
         };
         disk.sync_dir(part_dir).await.inspect_err(|cause| self.fence_if_unknown(cause))?;
         self.active = next;
+        // Otherwise the next open could not notice that this segment is gone.
+        self.state_file.announced.withdraw();
         shared.contents.change_quietly(|contents| contents.roll());
         Metrics::add(&shared.metrics.segments_rolled, 1);
         tracing::debug!(target: target!(), %base, "new segment");

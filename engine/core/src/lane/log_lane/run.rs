@@ -100,7 +100,7 @@ impl LogLane {
                 // The time of this append saves another look at the clock.
                 self.has_due_files(contents, self.state_file.appended_at)
                     || self.lacks_epochs(contents)
-                    || !self.is_in_pause && self.wants_zeros(contents)
+                    || self.needs_other_pause(contents)
             })
     }
 

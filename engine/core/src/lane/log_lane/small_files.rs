@@ -1,12 +1,12 @@
 //! The files that the log lane writes beside the log: `kraftlog.state`, `leader-epoch-checkpoint`, and the indexes.
 //!
-//! They follow the commits, after the tickets are resolved. `kraftlog.state` is replaced after 64 MiB or 30 seconds of
-//! appends, before a larger group than it allows, when a read finds damage, and at open and close.
+//! They follow the commits, after the tickets are resolved. `kraftlog.state` is also replaced when a read finds damage, and at open and
+//! close. `lane/shared/state_file.rs` has its other times.
 
 use crate::contents::log::Contents;
 use crate::contents::state::{STATE_FILE, State};
 use crate::files::steps::FILE_MODE;
-use crate::lane::shared::state::{LogLane, StateFile};
+use crate::lane::shared::state::LogLane;
 use crate::metrics::Metrics;
 use crate::recover::apply::cut_copies::empty_cut_dir;
 use crate::values::error::{fences, reason};
@@ -19,27 +19,12 @@ use kraftlog_io::task::move_to_helper;
 use kraftlog_io::{IoError, IoErrorKind, atomic};
 use std::time::Duration;
 
-const STATE_EVERY_BYTES: u64 = 64 << 20;
-const STATE_EVERY: Duration = Duration::from_secs(30);
-
-impl StateFile {
-    /// True if it is time for another replacement.
-    fn is_old(&self, now: Duration) -> bool {
-        self.bytes_since >= STATE_EVERY_BYTES || now.saturating_sub(self.written_at) >= STATE_EVERY
-    }
-
-    /// True if a group of this size may be written without another replacement, and the next replacement will allow it too.
-    pub(crate) fn allows(&self, bytes: u64) -> bool {
-        bytes.next_power_of_two() <= self.group_bytes_since.min(self.group_bytes_max)
-    }
-}
-
 impl LogLane {
     /// True if [`write_due_files`](LogLane::write_due_files) would write something.
     pub(crate) fn has_due_files(&self, contents: &Contents, now: Duration) -> bool {
         // A log that was fenced during a truncation has fewer index entries than its file.
         self.shared.fenced().is_none()
-            && (self.active.has_many_index_entries(contents) || self.state_file.is_old(now))
+            && (self.active.has_many_index_entries(contents) || self.state_file.is_due(now))
     }
 
     /// Writes the index entries of many appends, and replaces an old `kraftlog.state`.
@@ -50,7 +35,7 @@ impl LogLane {
         }
 
         self.shared.metrics.writes.begin(now);
-        if self.write_index_entries().await.is_ok() && self.state_file.is_old(now) {
+        if self.write_index_entries().await.is_ok() && self.state_file.is_due(now) {
             move_to_helper().await;
             self.renew_state().await;
         }
@@ -70,10 +55,10 @@ impl LogLane {
 
     /// Replaces `kraftlog.state` between two groups.
     pub(crate) async fn renew_state(&mut self) {
-        // If it fails, it is tried again when it is due again, not after each commit.
-        self.state_file.bytes_since = 0;
-        self.state_file.written_at = self.shared.rt.monotonic();
-        let _ = self.write_state(false).await;
+        // The log may have been idle, so another process may use the directory by now.
+        if self.fence_if_segment_changed().await.is_err() || self.write_state(false).await.is_err() {
+            self.state_file.try_later(self.shared.rt.monotonic());
+        }
     }
 
     /// Tells the next open that `offset` cannot be read. If this fails, each later replacement of the state file tells it.
@@ -101,10 +86,9 @@ impl LogLane {
     pub(crate) async fn write_state(&mut self, clean: bool) -> Result<(), IoError> {
         // The state describes the index files too.
         self.write_index_entries().await?;
-        let group_bytes_max = self.state_file.group_bytes_since;
+        let begun = self.shared.rt.monotonic();
         self.replace(STATE_FILE, &self.state(clean, |_, _| {})).await?;
-        self.state_file =
-            StateFile { written_at: self.shared.rt.monotonic(), group_bytes_max, ..StateFile::default() };
+        self.state_file.replaced(self.shared.rt.monotonic().saturating_sub(begun));
         Ok(())
     }
 
@@ -120,7 +104,8 @@ impl LogLane {
         let checked_level =
             if self.shared.config.check_records { MetadataVersion::LATEST_TESTING.0 } else { 0 };
         self.shared.contents.with(|contents| {
-            let mut state = contents.state(clean, checked_level, self.state_file.group_bytes_since);
+            let mut state = contents.state(clean, checked_level);
+            self.state_file.announced.write_to(&mut state);
             (state.damaged, state.is_shortened) = (self.damaged, Some(self.has_removed_epochs));
             change(contents, &mut state);
             state.encode()

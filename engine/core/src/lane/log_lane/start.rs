@@ -14,7 +14,8 @@ use crate::lane::shared::cleaning::Cleaning;
 use crate::lane::shared::failure::ReceivedFailures;
 use crate::lane::shared::order::Order;
 use crate::lane::shared::snapshots::Snapshots;
-use crate::lane::shared::state::{LogLane, Shared, StateFile};
+use crate::lane::shared::state::{LogLane, Shared};
+use crate::lane::shared::state_file::StateFile;
 use crate::metrics::Metrics;
 use crate::recover::apply::partition_dir::Apply;
 use crate::recover::decide::voters::control_history;
@@ -169,7 +170,7 @@ fn lane(
         looked_at: None,
         borrowers_answer: None,
         borrowers_panic: None,
-        is_in_pause: false,
+        pause_for: None,
         shared: Arc::clone(shared),
     }
 }

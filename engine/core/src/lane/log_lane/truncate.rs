@@ -10,6 +10,7 @@
 use crate::contents::log::{Contents, NewEnd};
 use crate::contents::state::STATE_FILE;
 use crate::files::active_segment::ActiveSegment;
+use crate::files::batch_start::shorten_segment;
 use crate::files::segment_walk::Walk;
 use crate::files::steps::remove_segment;
 use crate::lane::log_lane::commit::newest_epoch;
@@ -124,6 +125,7 @@ impl LogLane {
         let prepared = self.shared.contents.change_quietly(|contents| contents.prepare_truncation(to.offset));
         prepared.map_err(|committed| TruncateError::Committed { given: to.offset, committed })?;
         self.has_removed_epochs = true;
+        self.state_file.announced.withdraw();
         let state = self.state(false, |contents, state| contents.truncate_state(state, to));
         if let Err(cause) = self.replace_or_free(STATE_FILE, &state).await {
             self.shared.contents.change_quietly(|contents| contents.keep_end());
@@ -199,7 +201,7 @@ impl LogLane {
         }
         let segment = self.shared.contents.with(|contents| contents.active().clone());
         let file = disk.open(&part_dir.join(names::segment_name(segment.base.0)), OpenHow::Write).await?;
-        file.set_len(to.segment_bytes).await?;
+        shorten_segment(&*file, to.segment_bytes).await?;
         file.sync_all().await?;
         // The index files are written again from memory. Times come from the old file, if it can be read.
         let times = IndexFiles::read(disk, part_dir, segment.base)
@@ -220,7 +222,6 @@ impl LogLane {
         match self.write_epochs_and_state().await {
             Err(cause) if self.is_full(&cause) => {
                 tracing::warn!(target: target!(), %cause, reason = reason(&cause), "the next append writes the small files");
-                self.state_file.group_bytes_max = 0;
                 Ok(())
             }
             written => written,

@@ -14,3 +14,4 @@ pub(crate) mod small_batches;
 pub(crate) mod snapshot_ops;
 pub(crate) mod snapshots;
 pub(crate) mod state;
+pub(crate) mod state_file;

@@ -18,6 +18,7 @@ use crate::lane::shared::failure::{Outcome, ReceivedFailures};
 use crate::lane::shared::ops::{LogOp, ReadOp};
 use crate::lane::shared::order::Order;
 use crate::lane::shared::snapshots::Snapshots;
+use crate::lane::shared::state_file::StateFile;
 use crate::metrics::Metrics;
 use crate::sync::budget::Budget;
 use crate::sync::ending::Ending;
@@ -151,21 +152,16 @@ pub(crate) struct LogLane {
     pub(crate) borrowers_answer: Option<Outcome>,
     /// A panic while a client had borrowed the lane. Its own task ends with that. The lock is for `Sync`.
     pub(crate) borrowers_panic: Option<Mutex<Box<dyn Any + Send>>>,
-    /// The lane sleeps only until the end of a pause, and then looks for missing zeros.
-    pub(crate) is_in_pause: bool,
+    /// The work for which the sleeping lane has a timer.
+    pub(crate) pause_for: Option<PauseFor>,
 }
 
-/// What the lane knows about the last replacement of `kraftlog.state`.
-#[derive(Debug, Default)]
-pub(crate) struct StateFile {
-    pub(crate) bytes_since: u64,
-    /// When the last of these bytes became durable.
-    pub(crate) appended_at: Duration,
-    pub(crate) written_at: Duration,
-    /// The largest group that may be written without another replacement.
-    pub(crate) group_bytes_max: u64,
-    /// The largest group since the last replacement.
-    pub(crate) group_bytes_since: u64,
+/// Work of the log lane that waits for a time without appends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PauseFor {
+    Zeros,
+    /// `kraftlog.state`, which is not due before this time.
+    State(Duration),
 }
 
 /// The lane, while it works for a client.

@@ -1,17 +1,22 @@
 //! What damage means: an interrupted write, which open truncates, or corruption, which it refuses.
 //!
-//! A log writes one group of batches at a time, and syncs it before the next one. So a power failure can
-//! damage only the last group. It leaves a bad batch with nothing valid after it, or, because a disk writes
-//! sectors in any order, a group with a sector of zeros in it. It leaves no bytes but those of the group and
-//! zeros. Anything else can be damage to acknowledged batches, and open changes nothing.
+//! This is the only judge: `inspect` asks it for the tools.
 //!
-//! `read/after_bad_batch.rs` and `read/foreign_bytes.rs` read the file; the rules are here.
+//! A log writes one group of batches at a time, and syncs it before the next one. So a power failure can
+//! damage only the last group. It leaves a batch that lacks its end, or, because a disk writes sectors in
+//! any order, a group with a sector of zeros in it. It leaves no bytes but those of the group and zeros.
+//! Anything else can be damage to acknowledged batches, and open changes nothing.
+//!
+//! A record can contain batches. So a valid batch proves damage only if it cannot be a part of the torn write.
+//!
+//! `read/bad_batch.rs`, `read/foreign_bytes.rs`, and `read/after_bad_batch.rs` read the file.
 
 use crate::contents::epochs::epoch_at;
-use crate::contents::state::{LastBatch, State};
+use crate::contents::state::{GROUP_BYTES_MAX_UNKNOWN, LastBatch, State};
 use crate::files::steps::SECTOR_BYTES;
 use crate::recover::read::after_bad_batch;
 use crate::recover::read::after_bad_batch::{AfterBadBatch, DataEnd, ValidBatches};
+use crate::recover::read::bad_batch::{LastWrite, Written, how_written};
 use crate::recover::read::foreign_bytes;
 use crate::recover::read::found_dir::FoundSegment;
 use crate::recover::read::scan::{Fault, Gathered};
@@ -68,37 +73,51 @@ impl Damage<'_> {
 
     async fn verdict(&self, data_end: DataEnd) -> Result<Verdict, IoError> {
         let expected = self.gathered.end;
-        match self.fault {
-            Fault::BadBatch { .. } => {}
-            Fault::Misplaced { base } if self.has_lost_base_offset(base).await? => {}
+        // The state file that announced the write of this batch, if it does not know it as durable.
+        let announcing = self.state.filter(|state| expected >= state.durable_end);
+
+        let written = match self.fault {
+            Fault::BadBatch { .. } => {
+                how_written(self.file, self.position, expected, data_end, self.last_write(announcing)).await?
+            }
+            Fault::Misplaced { base } if self.has_lost_base_offset(base).await? => Written::WithoutSector,
             // A lost sector that changes the epoch also changes the length or the magic byte of the batch,
             // which lie on both sides of the epoch.
             Fault::Misplaced { .. } | Fault::EpochGoesDown { .. } | Fault::WrongEpoch { .. } => {
                 return Ok(Verdict::Corrupt(None));
             }
-        }
+        };
         if let Some(corrupt) = self.look_at_later_segments().await? {
             return Ok(corrupt);
         }
+
         let bytes = data_end.last_byte - self.position;
-        let is_one_group = self.state.is_none_or(|state| bytes <= state.group_bytes_max)
+        let may_be_torn = written != Written::Completely
+            && self.state.is_none_or(|state| bytes <= state.group_bytes_max)
             && !foreign_bytes::are_at(self.file, self.position, expected, data_end).await?;
-        let epoch = self.gathered.last_epoch;
-        let next = self.position + 1;
-        match after_bad_batch::find_valid_batches(self.file, self.file_len, next, expected, epoch).await? {
-            AfterBadBatch::Nothing if is_one_group => Ok(Verdict::TornWrite),
-            AfterBadBatch::Nothing | AfterBadBatch::Unknown => Ok(Verdict::Corrupt(None)),
-            AfterBadBatch::Valid(valid) => {
-                let is_durable = self.state.is_none_or(|state| expected < state.durable_end);
-                let is_torn = !is_durable
-                    && is_one_group
-                    && after_bad_batch::has_lost_sector(self.file, self.position, expected, valid.position)
-                        .await?;
-                match is_torn {
-                    true => Ok(Verdict::TornWrite),
-                    false => Ok(Verdict::Corrupt(Some(valid_after(valid, valid.position)))),
-                }
-            }
+        if may_be_torn && written == Written::WithoutSector && announcing.is_some() {
+            return Ok(Verdict::TornWrite);
+        }
+
+        let skipped = match written {
+            Written::ShorterThan(size) if may_be_torn => size,
+            _ => 1,
+        };
+        let (next, epoch) = (self.position + skipped, self.gathered.last_epoch);
+        Ok(
+            match after_bad_batch::find_valid_batches(self.file, self.file_len, next, expected, epoch).await?
+            {
+                AfterBadBatch::Nothing if may_be_torn => Verdict::TornWrite,
+                AfterBadBatch::Nothing | AfterBadBatch::Unknown => Verdict::Corrupt(None),
+                AfterBadBatch::Valid(valid) => Verdict::Corrupt(Some(valid_after(valid, valid.position))),
+            },
+        )
+    }
+
+    fn last_write(&self, announcing: Option<&State>) -> LastWrite {
+        LastWrite {
+            bytes_max: self.state.map_or(0, |state| state.group_bytes_max).max(GROUP_BYTES_MAX_UNKNOWN),
+            may_have_zero_sectors: announcing.is_none_or(|state| state.may_have_zero_sectors),
         }
     }
 
@@ -106,16 +125,19 @@ impl Damage<'_> {
     /// no torn write. `None` if none does.
     async fn look_at_later_segments(&self) -> Result<Option<Verdict>, IoError> {
         let (expected, epoch) = (self.gathered.end, self.gathered.last_epoch);
-        for later in self.later {
+        let mut with_data = self.later.iter().filter(|later| later.len > 0);
+        if let Some(later) = with_data.next() {
             let file = self.disk.open(&later.path, OpenHow::Read).await?;
             match after_bad_batch::find_valid_batches(&*file, later.len, 0, expected, epoch).await? {
-                AfterBadBatch::Nothing => {}
+                // A crash of Kafka can tear the writes on both sides of one roll.
+                AfterBadBatch::Nothing if with_data.next().is_none() => {}
+                AfterBadBatch::Nothing | AfterBadBatch::Unknown => return Ok(Some(Verdict::Corrupt(None))),
                 AfterBadBatch::Valid(valid) => {
                     return Ok(Some(Verdict::Corrupt(Some(valid_after(valid, 0)))));
                 }
-                AfterBadBatch::Unknown => return Ok(Some(Verdict::Corrupt(None))),
             }
         }
+
         // An empty later segment is such a proof only if this log has created it. Kafka creates a segment
         // before it has synced the previous one.
         let is_ours = self.state.is_some();

@@ -140,7 +140,7 @@ impl LogScan<'_> {
             base: segment.base,
             index_file: files.offsets.as_deref().unwrap_or_default(),
             check_records: self.config.check_records,
-            state: self.found.current_state(),
+            found: self.found,
         };
         let scanned = scan::scan(file, start, &expected, &mut self.gathered, |_, _| {}).await?;
         self.batches += scanned.batches;

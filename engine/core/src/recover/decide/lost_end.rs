@@ -6,7 +6,7 @@
 //!
 //! | sign | it is only a hint |
 //! | --- | --- |
-//! | `kraftlog.state`: durable end and high watermark | never |
+//! | `kraftlog.state`: durable end, high watermark, and the segment of an announced batch | never |
 //! | a snapshot that this node has written, or one that is marked as deleted | never |
 //! | a producer snapshot | while Kafka truncates the log, or rolls it before a sync |
 //! | an index after the last segment | during a truncation, and while this log creates a segment |
@@ -57,6 +57,16 @@ impl Sign {
             return Some(Sign::new(Evidence::DurableEnd, state.durable_end, STATE_FILE));
         }
         (end < state.committed).then(|| Sign::new(Evidence::HighWatermark, state.committed, STATE_FILE))
+    }
+
+    /// `kraftlog.state` announces a batch, and the segment for it is gone.
+    fn of_missing_segment(found: &FoundDir) -> Option<Sign> {
+        let state = found.current_state()?;
+        let (next, active) = (state.next_epochs.as_ref()?.first()?, state.segments.last()?);
+
+        let is_missing = found.segments.last().is_none_or(|last| last.base < active.base);
+        let reached = Offset(next.start_offset.saturating_add(1));
+        is_missing.then(|| Sign::new(Evidence::Segment, reached, STATE_FILE))
     }
 }
 
@@ -110,6 +120,7 @@ impl Signs {
             return Ok(signs);
         }
 
+        signs.proofs.extend(Sign::of_missing_segment(found));
         if let Some(sign) = later_epoch(log) {
             signs.add(sign, is_truncating || log.may_be_in_append_of_kafka() || log.may_be_unsynced());
         }

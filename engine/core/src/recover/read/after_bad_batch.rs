@@ -6,8 +6,7 @@ use crate::files::steps::SECTOR_BYTES;
 use crate::files::zeros::{is_zero, len_before_zeros};
 use crate::values::ids::{Epoch, Offset};
 use bytes::BytesMut;
-use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batches, CRC_FROM, Found, HEADER_BYTES, find_valid_batch};
-use kraftlog_codecs::crc::crc32c;
+use kraftlog_codecs::batch::{Batches, Found, find_valid_batch};
 use kraftlog_io::{File, IoError};
 use std::ops::Range;
 
@@ -108,47 +107,6 @@ fn count_batches(bytes: &[u8], position: u64) -> ValidBatches {
         valid.batches += 1;
     }
     valid
-}
-
-/// True if a sector between the bad batch at `position` and the batch at `next_valid` was never written.
-///
-/// A lost sector reads as zeros. But a complete batch has zeros too, so two cases prove nothing: the leading
-/// zeros of the base offset `expected`, and zeros in records that have the right CRC.
-pub(crate) async fn has_lost_sector(
-    file: &dyn File,
-    position: u64,
-    expected: Offset,
-    next_valid: u64,
-) -> Result<bool, IoError> {
-    let zeros_of_base = u64::from(expected.0.leading_zeros() / 8);
-    let first_end = (position + 1).next_multiple_of(SECTOR_BYTES);
-    if first_end - position > zeros_of_base && sector_is_zero_from(file, position).await? {
-        return Ok(true);
-    }
-    // The sector in which the valid batch begins counts too. A batch begins with zeros, so it can be complete
-    // although its first bytes were lost.
-    let end = next_valid.next_multiple_of(SECTOR_BYTES);
-    let mut at = first_end;
-    while at < end {
-        let chunk_end = (at + 1).next_multiple_of(CHUNK_BYTES).min(end);
-        let buf = file.read_at(at, to_usize(chunk_end - at), BytesMut::new()).await?;
-        if buf.chunks_exact(to_usize(SECTOR_BYTES)).any(is_zero) {
-            return Ok(!has_right_crc(file, position..next_valid).await?);
-        }
-        at = chunk_end;
-    }
-    Ok(false)
-}
-
-/// True if these bytes have the CRC that their header names. Only a field before the CRC, such as the length,
-/// can be wrong then.
-async fn has_right_crc(file: &dyn File, range: Range<u64>) -> Result<bool, IoError> {
-    let len = to_usize(range.end - range.start);
-    if !(HEADER_BYTES..=BATCH_BYTES_MAX).contains(&len) {
-        return Ok(false);
-    }
-    let bytes = file.read_at(range.start, len, BytesMut::new()).await?;
-    Ok(bytes.len() == len && bytes[CRC_FROM - 4..CRC_FROM] == crc32c(&bytes[CRC_FROM..]).to_be_bytes())
 }
 
 /// True if the sector that contains `position` is zero from there to its end.

@@ -5,11 +5,14 @@
 //! | `found_dir`, `kafka_signs` | the listing and the small files; whether Kafka has used the directory |
 //! | `scan_start` | the batch at which the scan can begin, by `kraftlog.state` |
 //! | `scan`, `batch_reader`, `index_files` | the batches and indexes of one segment. The results are in `known_segment` and `log_extent` |
-//! | `after_bad_batch`, `foreign_bytes` | the rest of a segment, if it has a bad batch |
+//! | `epoch_witnesses` | the other files that know the epoch of a batch |
+//! | `bad_batch`, `foreign_bytes`, `after_bad_batch` | a bad batch, and the rest of its segment |
 //! | `snapshot_places` | the batch headers of a snapshot that is to replace the log |
 
 pub(crate) mod after_bad_batch;
+pub(crate) mod bad_batch;
 pub(crate) mod batch_reader;
+pub(crate) mod epoch_witnesses;
 pub(crate) mod foreign_bytes;
 pub(crate) mod found_dir;
 pub(crate) mod index_files;

@@ -5,8 +5,10 @@
 use crate::contents::control::changes_quorum;
 use crate::contents::marks::{Mark, Marks};
 use crate::contents::segment::Indexer;
-use crate::contents::state::{LastBatch, State};
+use crate::contents::state::LastBatch;
 use crate::recover::read::batch_reader::{BatchReader, Crcs};
+use crate::recover::read::epoch_witnesses::other_epoch;
+use crate::recover::read::found_dir::FoundDir;
 use crate::recover::read::log_extent::LogExtent;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::open_error::OpenError;
@@ -31,7 +33,7 @@ pub(crate) enum Fault {
     Misplaced { base: Offset },
     /// A complete batch of a lower epoch than the batch before it.
     EpochGoesDown { epoch: Epoch },
-    /// A complete batch of another epoch than the state file has for its offset.
+    /// A complete batch of another epoch than the other files have for its offset.
     WrongEpoch { epoch: Epoch, expected: Epoch },
 }
 
@@ -131,8 +133,7 @@ pub(crate) struct Expected<'a> {
     /// Entries of the index file.
     pub(crate) index_file: &'a [OffsetEntry],
     pub(crate) check_records: bool,
-    /// The state file, unless Kafka has used the directory since it was written.
-    pub(crate) state: Option<&'a State>,
+    pub(crate) found: &'a FoundDir,
 }
 
 /// Reads one segment from `start` to its end or the first fault. `visit` gets each valid batch with its position.
@@ -236,15 +237,15 @@ fn take<'b>(
     if base != gathered.end {
         return Err(Fault::Misplaced { base });
     }
-    if let Some(recorded) = expected.state.and_then(|state| state.durable_epoch_at(base))
-        && recorded != epoch
-    {
+    // After damage, the last batch says nothing about this one.
+    let before = gathered.last.map(|last| last.epoch).filter(|epoch| *epoch == gathered.last_epoch);
+    if let Some(recorded) = other_epoch(expected.found, &batch, before) {
         return Err(Fault::WrongEpoch { epoch, expected: recorded });
     }
     if epoch < gathered.last_epoch {
         return Err(Fault::EpochGoesDown { epoch });
     }
-    if let Some(last) = expected.state.and_then(|state| state.last)
+    if let Some(last) = expected.found.current_state().and_then(|state| state.last)
         && last.base == base
         && (last.crc, last.epoch) != (header.crc, epoch)
     {

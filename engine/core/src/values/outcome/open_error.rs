@@ -36,6 +36,8 @@ pub enum Evidence {
     Index,
     /// `quorum-state` has an epoch that the log lacks. It names no offset, so at least one record counts as missing.
     Vote,
+    /// `kraftlog.state` lists a last segment that is missing. At least one record counts as missing.
+    Segment,
 }
 
 impl Evidence {
@@ -50,6 +52,7 @@ impl Evidence {
             Evidence::EpochCheckpoint => format!("{self} has an epoch that begins at offset {offset}"),
             Evidence::Index => format!("an {self} shows that it had reached offset {offset}"),
             Evidence::Vote => format!("{self} has an epoch of which the log has no record"),
+            Evidence::Segment => format!("kraftlog.state lists a last {self} that is missing"),
         }
     }
 }
@@ -64,6 +67,7 @@ impl std::fmt::Display for Evidence {
             Evidence::DeletedSnapshot => "snapshot that is marked as deleted",
             Evidence::EpochCheckpoint => names::LEADER_EPOCH_CHECKPOINT,
             Evidence::Index => "index",
+            Evidence::Segment => "segment",
             Evidence::Vote => names::QUORUM_STATE,
         })
     }
@@ -124,8 +128,7 @@ pub enum OpenError {
         stored_crc: Option<u32>,
         /// The CRC of its bytes.
         computed_crc: Option<u32>,
-        /// The valid batches after it. `None` if none was found, but there is more data after it than an
-        /// interrupted write leaves.
+        /// The valid batches after it. `None` if none was found, but no interrupted write leaves these bytes.
         valid_after: Option<ValidAfter>,
     },
     /// A complete batch does not begin at the end of the batch before it.
@@ -386,7 +389,9 @@ fn after(valid: Option<ValidAfter>) -> String {
         Some(ValidAfter { first, last, batches, .. }) => {
             format!(", and {batches} valid batches follow (offsets {first}-{last})")
         }
-        None => ", and the data after it may have been acknowledged".to_string(),
+        None => {
+            ", and no interrupted write leaves these bytes, so they may have been acknowledged".to_string()
+        }
     }
 }
 

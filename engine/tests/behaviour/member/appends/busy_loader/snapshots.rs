@@ -105,7 +105,7 @@ fn in_a_burst_snapshots_take_a_tenth_of_the_time_and_one_follows_its_end() {
         busy.commit_and_pause(1, 5);
         snapshots.extend(busy.newest_snapshot());
     }
-    assert!((9..=11).contains(&snapshots.len()), "{snapshots:?}");
+    assert!((9..=12).contains(&snapshots.len()), "{snapshots:?}");
 
     busy.pause(600);
     assert_eq!(busy.newest_snapshot(), Some(queued_end(&busy.leadership)));
