@@ -38,7 +38,8 @@ impl MetadataLog {
     /// See [`MetadataLog`](MetadataLog#records-of-your-own) for an example.
     ///
     /// # Errors
-    /// [`OpenError::NotAlone`] for the directory of a node, whose log stays as it is. [`OpenError::DamagedAlone`]. The kind `Invalid` if `config` has a
+    /// [`OpenError::NotAlone`] for the directory of a node, whose log stays as it is. [`OpenError::DamagedAlone`].
+    /// [`OpenError::LogVanished`] if `path` had a log, and all its files are gone. The kind `Invalid` if `config` has a
     /// node id, static voters, or the role of an observer. Those of [`MetadataDir::open`], [`open`](Self::open), and
     /// [`initialize_leader_epoch`](Self::initialize_leader_epoch).
     ///
@@ -149,16 +150,16 @@ async fn create_dir(rt: &dyn Rt, path: &Path) -> Result<(), OpenError> {
 
 async fn open_locked(dir: MetadataDir, config: LogConfig) -> Result<(MetadataLog, OpenReport), EngineError> {
     let path = dir.path().to_path_buf();
+    let config = LogConfig { is_alone: true, ..config };
     let (log, report) = open_unless_of_quorum(dir, config).await.map_err(|error| {
-        let is_damage = error.kind() == ErrorKind::Corrupt && !matches!(error, OpenError::Io(_));
+        let has_own_advice = matches!(error, OpenError::Io(_) | OpenError::LogVanished { .. });
+        let is_damage = error.kind() == ErrorKind::Corrupt && !has_own_advice;
         if is_damage { OpenError::DamagedAlone { path, cause: Box::new(error) } } else { error }
     })?;
 
     log.initialize_leader_epoch(Epoch(log.last_epoch().0.saturating_add(1))).await?;
     log.shared().contents.change(|contents| contents.start_alone());
-
-    // Such a log has no vote.
-    Ok((log, OpenReport { quorum_state_missing: false, outdated_vote: None, ..report }))
+    Ok((log, report))
 }
 
 async fn open_unless_of_quorum(

@@ -80,7 +80,8 @@ pub(crate) struct DirInner {
     /// A directory has one open log at a time.
     log: Mutex<LogPlace>,
     next_log: AtomicU64,
-    /// The durable end of a log whose folder was taken away. No file can tell that to the next open.
+    /// The durable end of a log whose folder was taken away. The marker of an only voter tells less: it has no offset, and
+    /// other voters have none.
     end_of_lost_log: Mutex<Option<Offset>>,
     /// The cluster id, if a node has stored it here after its start. An open log uses it at once.
     pub(crate) learned_cluster_id: SharedClusterId,

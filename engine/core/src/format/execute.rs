@@ -12,6 +12,7 @@ use super::plan::{DirKind, FormatPlan, PlannedDir};
 use super::request::Layout;
 use crate::files::steps::{FILE_MODE, PRIVATE_MODE, SNAPSHOT_MODE, now_ms};
 use crate::node::{FORMAT_MARKER, check_distinct};
+use crate::recover::decide::vanished_log::LOG_MARKER;
 use bytes::Bytes;
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::{names, properties};
@@ -171,6 +172,11 @@ impl<W: FnMut(FormatEvent<'_>)> Writer<'_, W> {
         if plan.layout() == Layout::V4_3 {
             let times = CheckpointTimes { header: 0, control: now(), data: now(), footer: now() };
             self.replace(&legacy, &legacy_checkpoint(plan.records(), times)?).await?;
+        }
+        let marker = dir.path.join(LOG_MARKER);
+        if disk.stat(&marker).await?.is_some() {
+            // With `--initial-controllers`, the directory may get the ids of its lost log again.
+            remove_durably(disk, &marker).await?;
         }
         let partition_dir = dir.path.join(names::METADATA_PARTITION_DIR);
         let zero = partition_dir.join(names::checkpoint_name(0, 0));

@@ -12,10 +12,10 @@
 //! 2. Write its future `meta.properties` with the name `kraftlog.format`.
 //! 3. With the layout of Kafka 4.3 and earlier, write `bootstrap.checkpoint`. If the directory gets a zero checkpoint: create
 //!    the partition directory durably; write the snapshot. With the layout of 4.4, remove an old `bootstrap.checkpoint`; sync
-//!    the directory.
+//!    the directory. Remove the `kraftlog.has-log` of an earlier log.
 //! 4. Rename `kraftlog.format` to `meta.properties`. Now the directory is formatted. The metadata directory is last.
 //!
-//! A failure before the fourth step removes all new files; an old `bootstrap.checkpoint` may be gone.
+//! A failure before the fourth step removes all new files; an old `bootstrap.checkpoint` or `kraftlog.has-log` may be gone.
 //!
 //! A crash leaves one of these states:
 //!

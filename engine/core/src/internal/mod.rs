@@ -41,6 +41,7 @@ pub use crate::recover::decide::lost_end::Sign;
 pub use crate::recover::decide::membership::{Membership, voter_ids};
 pub use crate::recover::decide::outdated_vote::outdated_vote;
 pub use crate::recover::decide::survey::refuse_migration;
+pub use crate::recover::decide::vanished_log::{LOG_MARKER, check_not_vanished};
 pub use crate::recover::decide::voters::check_static_voters;
 pub use crate::recover::read::snapshot_places::is_in_place;
 pub use crate::values::snapshot::head::Inspected;
@@ -62,4 +63,5 @@ pub use methods::{check_replayed, read_bootstrap, replay_record, visit_legacy_bo
 
 // Errors.
 pub use crate::values::error::{io_kind, with_causes};
+pub use crate::values::outcome::open_error::{VANISHED_ALONE, VANISHED_OF_NODE};
 pub use faults::{DirFault, IdentityFault, bootstrap_fault};

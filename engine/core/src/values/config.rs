@@ -123,6 +123,8 @@ pub struct LogConfig {
     pub load_threads: Option<NonZeroUsize>,
     /// Delays the retention until another part of the program has copied the records.
     pub retention_hold: Option<RetentionHold>,
+    /// Set by [`open_alone`](crate::MetadataLog::open_alone).
+    pub(crate) is_alone: bool,
 }
 
 impl Default for LogConfig {
@@ -151,6 +153,7 @@ impl Default for LogConfig {
             check_records: true,
             load_threads: None,
             retention_hold: None,
+            is_alone: false,
         }
     }
 }

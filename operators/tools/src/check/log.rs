@@ -9,7 +9,7 @@ use crate::offline::content::Content;
 use kraftlog_codecs::names;
 use kraftlog_codecs::quorum::QuorumState;
 use kraftlog_core::inspect::{OpenPlan, OpenRefusal, would_open};
-use kraftlog_core::internal::{epoch_at, intact_batch};
+use kraftlog_core::internal::{check_not_vanished, epoch_at, intact_batch};
 use kraftlog_core::node::{NodeConfig, ProcessRole};
 use kraftlog_core::snapshot::SnapshotRefusal;
 use kraftlog_core::{LogConfig, NodeId, Offset, OpenError, VoterSet};
@@ -45,6 +45,7 @@ pub(super) async fn check(
     let part_dir = &config.metadata_dir().join(names::METADATA_PARTITION_DIR);
     if disk.stat(part_dir).await.map_err(refusal)?.is_none() {
         directory.map_err(|error| unreadable(error.clone()))?;
+        check_not_vanished(disk, config.metadata_dir(), options.role).await.map_err(refusal)?;
         return Ok(LogFacts {
             voters: options.static_voters,
             vote: None,

@@ -45,6 +45,7 @@ impl LogLane {
         if self.shared.contents.with(|contents| self.epochs_are_missing(contents)) {
             self.write_epochs().await?;
         }
+        self.update_marker().await?;
         self.write_state(true).await
     }
 }

@@ -12,6 +12,7 @@ pub(crate) mod close;
 pub(crate) mod commit;
 pub(crate) mod epoch;
 mod gather;
+mod marker;
 pub(crate) mod move_start;
 mod new_voter;
 mod other_process;

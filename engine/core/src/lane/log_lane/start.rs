@@ -18,6 +18,7 @@ use crate::lane::shared::state::{LogLane, Shared};
 use crate::lane::shared::state_file::StateFile;
 use crate::metrics::Metrics;
 use crate::recover::apply::partition_dir::Apply;
+use crate::recover::decide::vanished_log::check_not_vanished;
 use crate::recover::decide::voters::control_history;
 use crate::recover::read::found_dir::FoundDir;
 use crate::recover::run::{Recovery, offered, part_dir, recover};
@@ -52,6 +53,8 @@ pub(crate) async fn start(
     if config.role == Role::Voter
         && disk.stat(&dir.path().join(names::METADATA_PARTITION_DIR)).await?.is_none()
     {
+        // Recovery would create the folder before it refuses.
+        check_not_vanished(&**disk, dir.path(), config.role).await?;
         dir.inner().check_log_is_back(None)?;
     }
 
@@ -60,6 +63,10 @@ pub(crate) async fn start(
     let Recovery { found, survey, mut report, applied, own_id } =
         recover(&**disk, dir, &part_dir, &config).await?;
     config.node_id = own_id.known();
+    if config.is_alone {
+        // Such a log has no vote that it could miss.
+        (report.quorum_state_missing, report.outdated_vote) = (false, None);
+    }
     let recovered = Recovered {
         start: survey.plan.start,
         end: survey.gathered.end,
@@ -87,6 +94,7 @@ pub(crate) async fn start(
     // If it waits for space, the lane writes it before the first append.
     let written = lane.write_state(false).await;
     report.note_if_disk_is_full(&shared.part_dir.join(STATE_FILE), 1, written)?;
+    lane.update_marker().await?;
     let mut apply = Apply {
         disk: &**disk,
         rt: &**dir.rt(),
@@ -159,6 +167,8 @@ fn lane(
         disk: Arc::clone(disk),
         active,
         vote: RecordedVote::new(found.quorum.clone(), own_id),
+        node_id: own_id.known().or(found.node_id.known()),
+        has_marker: None,
         epochs_on_disk: shared.contents.with(|contents| contents.epochs().last()),
         has_removed_epochs: false,
         state_file: StateFile::default(),

@@ -30,7 +30,7 @@ use crate::sync::{Mutex, OnceLock};
 use crate::values::config::LogConfig;
 use crate::values::conflict::ReplayConflict;
 use crate::values::error::{Fenced, QueueClosed};
-use crate::values::ids::{Epoch, Offset};
+use crate::values::ids::{Epoch, NodeId, Offset};
 use kraftlog_io::{Disk, IoError, Rt};
 use std::any::Any;
 use std::collections::VecDeque;
@@ -132,6 +132,10 @@ pub(crate) struct LogLane {
     pub(crate) active: ActiveSegment,
     /// The content of `quorum-state`.
     pub(crate) vote: RecordedVote,
+    /// From the options, or else from `meta.properties`.
+    pub(crate) node_id: Option<NodeId>,
+    /// Whether the directory has the [marker](crate::recover::decide::vanished_log) of its log. `None` if that is not known yet.
+    pub(crate) has_marker: Option<bool>,
     /// Newest epoch in `leader-epoch-checkpoint`.
     pub(crate) epochs_on_disk: Option<Epoch>,
     /// That file may have epochs of records that were removed from the end of the log. `kraftlog.state` tells that to the next open.

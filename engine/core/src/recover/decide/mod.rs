@@ -9,6 +9,7 @@
 //! | `choose_snapshot` | Which snapshot does the log start from, and does a snapshot replace the log? |
 //! | `voters`, `membership` | Who are the voters, and is this node one of them? |
 //! | `lost_end`, `crash_states` | Does another file prove that the log has lost its last records? |
+//! | `vanished_log` | Is a directory without a log new, or has it lost the only copy of its records? |
 //! | `node_id` | Does the directory belong to this node? |
 //! | `outdated_vote` | Is `quorum-state` older than the log? |
 
@@ -22,4 +23,5 @@ pub(crate) mod membership;
 pub(crate) mod node_id;
 pub(crate) mod outdated_vote;
 pub(crate) mod survey;
+pub(crate) mod vanished_log;
 pub(crate) mod voters;

@@ -341,7 +341,7 @@ pub enum OpenError {
         found: NodeId,
     },
     /// An earlier log of this [`MetadataDir`](crate::MetadataDir) was fenced because its folder was taken away, and that log is not back.
-    /// Only the open of a voter refuses this, and no other process can know it.
+    /// Only the open of a voter refuses this. Unlike [`LogVanished`](OpenError::LogVanished), it needs the same handle of the directory.
     #[error(
         "{} was removed, moved, or replaced while its log had records up to offset {offset}; move it back; if it is gone, this node has lost its records and its vote, so treat it as one with a new disk",
         path.display()
@@ -375,7 +375,29 @@ pub enum OpenError {
         #[source]
         cause: Box<OpenError>,
     },
+    /// The log of an only voter, or of [`open_alone`](crate::MetadataLog::open_alone), is gone with all its files. No other node can send it again.
+    #[error(
+        "the log in {} is gone: {} shows that there was one, and no other voter has its records; nothing was changed; {}",
+        path.display(), marker.display(), if *is_of_node { VANISHED_OF_NODE } else { VANISHED_ALONE }
+    )]
+    #[non_exhaustive]
+    LogVanished {
+        /// The folder of the log.
+        path: PathBuf,
+        /// The file beside that folder which shows the loss.
+        marker: PathBuf,
+        /// The directory has a `meta.properties`.
+        is_of_node: bool,
+    },
 }
+
+/// What to do after [`OpenError::LogVanished`] in the directory of a node.
+pub const VANISHED_OF_NODE: &str = "bring the folder back, or restore the node from a copy of its log with `kraftlog restore -c CONFIG --from DIR`. \
+    To begin an empty cluster on purpose, move the log directories away, and format the node again. \
+    If Kafka has added other voters since, remove kraftlog.has-log, and the node fetches their log";
+/// What to do after [`OpenError::LogVanished`] in any other directory.
+pub const VANISHED_ALONE: &str =
+    "bring the folder back, or put a backup there. To begin an empty log on purpose, remove kraftlog.has-log";
 
 fn crcs(stored: Option<u32>, computed: Option<u32>) -> String {
     match (stored, computed) {
@@ -421,6 +443,7 @@ impl OpenError {
             | OpenError::SegmentsDoNotMeet { .. }
             | OpenError::LostRecords { .. }
             | OpenError::FolderLost { .. }
+            | OpenError::LogVanished { .. }
             | OpenError::OtherBatch { .. }
             | OpenError::DamagedAlone { .. }
             | OpenError::QuorumStateInvalid { .. }

@@ -1,11 +1,14 @@
 //! A directory without records: is it new, or has it lost its log?
 
+use super::refusal;
 use crate::offline::finding::Finding;
 use crate::offline::kind::{Kind, Remedy, Verdict};
 use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
 use kraftlog_core::bootstrap::BootstrapSource;
-use kraftlog_core::internal::{JOIN_JOURNAL, partition_names, partitions_in_use, read_bootstrap};
+use kraftlog_core::internal::{
+    JOIN_JOURNAL, check_not_vanished, partition_names, partitions_in_use, read_bootstrap,
+};
 use kraftlog_core::node::{NodeConfig, ProcessRole};
 use kraftlog_io::{Disk, EntryKind, IoError};
 use std::path::Path;
@@ -14,7 +17,16 @@ pub(super) async fn check(job: Job<'_>, report: &mut NodeReport) -> Result<(), I
     let has_records = report.log.as_ref().is_some_and(|log| log.end.0 > 0);
     let is_explained =
         report.findings.iter().any(|finding| finding.forbids_start() && !finding.is_left_by_repair());
-    if has_records || is_explained || job.place.is_log_only || report.cluster_id.is_none() {
+    if has_records || is_explained || job.place.is_log_only {
+        return Ok(());
+    }
+
+    let role = job.place.config.as_ref().map(|config| config.log_config().role).unwrap_or_default();
+    if let Err(error) = check_not_vanished(job.disk, &job.place.home, role).await {
+        report.add_all(refusal::finding(&job.place.part_dir, error)?);
+        return Ok(());
+    }
+    if report.cluster_id.is_none() {
         return Ok(());
     }
     let has_partitions =

@@ -6,7 +6,7 @@ use crate::offline::kind::{Kind, Remedy};
 use kraftlog_codecs::partition_metadata::PartitionMetadata;
 use kraftlog_codecs::quorum::{QuorumStateError, QuorumStateFault};
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_core::internal::{STATE_FILE, with_causes};
+use kraftlog_core::internal::{STATE_FILE, VANISHED_ALONE, VANISHED_OF_NODE, with_causes};
 use kraftlog_core::snapshot::SnapshotRefusal;
 use kraftlog_core::{OpenError, SnapshotId, ValidAfter};
 use kraftlog_io::IoError;
@@ -101,6 +101,11 @@ pub(super) fn finding(part_dir: &Path, error: OpenError) -> Result<Option<Findin
             format!("topic id {}", Uuid::METADATA_TOPIC),
             format!("topic id {found}"),
         ),
+        OpenError::LogVanished { path, marker, is_of_node, .. } => {
+            let expected = format!("a log, as {} says", marker.display());
+            let remedy = Remedy::Operator(if is_of_node { VANISHED_OF_NODE } else { VANISHED_ALONE });
+            Finding { remedy, ..Finding::new(Kind::LostRecords, path, expected, "no segment") }
+        }
         OpenError::Config(_)
         | OpenError::Snapshot(_)
         | OpenError::Control(_)

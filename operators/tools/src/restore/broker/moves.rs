@@ -34,7 +34,7 @@ use super::kept::{Kept, old_log};
 use super::{closing, directory_id};
 use crate::offline::judge::kafka_files::read_offsets;
 use crate::offline::survey::{head, tail};
-use kraftlog_core::internal::{JOIN_JOURNAL, META_PROPERTIES_BYTES_MAX};
+use kraftlog_core::internal::{JOIN_JOURNAL, LOG_MARKER, META_PROPERTIES_BYTES_MAX};
 use kraftlog_core::node::{JOINING_IDENTITY, NodeConfig};
 use kraftlog_io::access::FILE_MODE;
 use kraftlog_io::disk::{list_through_links, remove_if_exists, remove_tree};
@@ -121,6 +121,8 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
             self.remove_offsets(directory, dir).await?;
         }
         if self.journal.moves_log {
+            // A former only voter fetches the restored log, too. After an undo, its next start writes the marker again.
+            remove_durably(disk, &self.home().join(LOG_MARKER)).await?;
             self.move_log().await?;
         }
         self.change_directory_ids(false).await?;
