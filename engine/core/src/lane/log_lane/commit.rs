@@ -119,6 +119,8 @@ impl LogLane {
                 self.patience.synced(spent);
                 if self.changes_quorum(group) {
                     self.shared.report_voters(VoterSource::Record);
+                    // The group is durable, also if this fences the log.
+                    let _ = Box::pin(self.update_marker()).await;
                 }
 
                 // In a task, the answers to the other tasks wake no thread.

@@ -7,6 +7,7 @@ use crate::recover::decide::lost_end::{Conclusion, Signs};
 use crate::recover::decide::membership::{Membership, voter_ids};
 use crate::recover::decide::node_id::own_id;
 use crate::recover::decide::survey::{Survey, lost_records, survey};
+use crate::recover::decide::vanished_log::check_not_vanished;
 use crate::recover::decide::voters::{check_static_voters, control_history};
 use crate::recover::read::found_dir::{self, FoundDir};
 use crate::recover::read::snapshot_places;
@@ -15,7 +16,7 @@ use crate::values::ids::{Offset, VoterSet};
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::LostEnd;
 use kraftlog_codecs::names;
-use kraftlog_io::disk::BoxFuture;
+use kraftlog_io::disk::{BoxFuture, parent};
 use kraftlog_io::{Disk, IoError};
 use std::path::Path;
 
@@ -69,6 +70,7 @@ pub(crate) async fn recorded_voters(
 ) -> Result<Option<VoterSet>, OpenError> {
     let part_dir = dir.join(names::METADATA_PARTITION_DIR);
     if disk.stat(&part_dir).await?.is_none() {
+        check_not_vanished(disk, dir, config.role).await?;
         return Ok(None);
     }
     Ok(decide(disk, &part_dir, config).await?.voters)
@@ -99,6 +101,9 @@ impl Reading {
         let Conclusion { end, proof, hint, .. } = self.judge_end(disk, part_dir, config).await?;
         if let Some(proof) = proof.as_ref().filter(|_| config.role == Role::Voter) {
             return Err(lost_records(proof, part_dir, &survey.segments, survey.gathered.end));
+        }
+        if found.segments.is_empty() {
+            check_not_vanished(disk, &parent(part_dir), config.role).await?;
         }
 
         let is_proved = proof.is_some();
