@@ -74,6 +74,7 @@ mod shell_typing;
 mod typed_files;
 mod undo;
 mod upgraded;
+mod vanished_log;
 mod verify;
 mod verify_field_cases;
 mod without_uring;

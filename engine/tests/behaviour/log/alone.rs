@@ -248,3 +248,29 @@ fn a_sound_log_reports_no_missing_vote_and_a_damaged_one_no_advice_for_a_node() 
     assert!(matches!(error.downcast_ref(), Some(OpenError::DamagedAlone { .. })), "{error}");
     assert_eq!(error.kind(), ErrorKind::Corrupt);
 }
+
+/// The open began an empty log, whose offsets the program had used before.
+#[test]
+fn a_log_that_has_vanished_begins_again_only_on_purpose() {
+    let folder = tempfile::tempdir().unwrap();
+    let (dir, part) = (folder.path(), folder.path().join(PART));
+    let log = try_open(dir).unwrap();
+    append(&log, &["a"]);
+    log.close_blocking().unwrap();
+    fs::remove_dir_all(&part).unwrap();
+
+    for has_empty_folder in [false, true] {
+        if has_empty_folder {
+            fs::create_dir(&part).unwrap();
+        }
+        let before = files(dir);
+
+        let error = try_open(dir).unwrap_err();
+        assert!(matches!(error.downcast_ref(), Some(OpenError::LogVanished { .. })), "{error}");
+        assert!(error.to_string().ends_with("on purpose, remove kraftlog.has-log"), "{error}");
+        assert!(files(dir) == before);
+    }
+
+    fs::remove_file(dir.join("kraftlog.has-log")).unwrap();
+    assert_eq!(try_open(dir).unwrap().end_offset(), Offset::ZERO);
+}

@@ -21,4 +21,5 @@ mod running;
 mod settings;
 mod slow_disks;
 mod subscriptions;
+mod vanished_log;
 mod voter_changes;
