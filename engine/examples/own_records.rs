@@ -33,6 +33,7 @@ async fn main() -> Result<(), EngineError> {
     }
 
     // Do this when the effect of the records is durable somewhere else. It removes the first of two segments.
+    // If you keep a state in snapshots, it frees only up to the newest one.
     log.free_before(log.end_offset()).await?;
     log.close().await?;
     Ok(())

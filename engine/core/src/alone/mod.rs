@@ -34,7 +34,8 @@ impl MetadataLog {
     /// locks it, recovers the log from any crash, and begins the next epoch.
     ///
     /// Append with the epoch [`last_epoch`](Self::last_epoch). Each record is committed as soon as it is durable, so a
-    /// [`replay`](Self::replay) returns it, and no truncation removes it. Do not vote or follow with such a log.
+    /// [`replay`](Self::replay) returns it, and no truncation removes it. Such a log leads until it is closed: it refuses votes,
+    /// voters, and the records of another leader.
     /// See [`MetadataLog`](MetadataLog#records-of-your-own) for an example.
     ///
     /// # Errors
@@ -70,8 +71,8 @@ impl MetadataLog {
     /// **This call and the next open need a few free blocks on the disk.** So free records before the disk is full, or keep
     /// a file of some MiB that you can remove then.
     ///
-    /// An empty snapshot takes the place of the records, and of all older snapshots. If you keep a state in snapshots,
-    /// call [`delete_before`](Self::delete_before) instead.
+    /// If you keep a state in [snapshots](Self::create_snapshot), this frees only up to the newest one at or before `offset`, also while you
+    /// write your first one. Otherwise an empty snapshot takes the place of the records.
     ///
     /// # Errors
     /// [`DeleteError::NotAlone`] for any other log. Those of [`read`](Self::read),
@@ -80,15 +81,16 @@ impl MetadataLog {
     /// # Cancel safety
     /// The records may be removed anyway. If not, a replay without an offset may already skip them.
     pub async fn free_before(&self, offset: Offset) -> Result<Offset, EngineError> {
-        if !self.shared().contents.with(|contents| contents.is_alone) {
+        if !self.shared().config.is_alone {
             return Err(DeleteError::NotAlone.into());
         }
 
         let offset = offset.min(self.durable_end());
+        let _turn = self.shared().snapshots.freeing.lock().await;
         loop {
             let start = self.start_offset();
             match self.replace_by_snapshot(offset).await {
-                // Another call may have removed what this one was using. If the error has another cause, the next attempt returns it.
+                // A cleaning may have removed what this one was using. If the error has another cause, the next attempt returns it.
                 Err(_) if self.start_offset() > start => {}
                 freed => return freed,
             }
@@ -96,17 +98,24 @@ impl MetadataLog {
     }
 
     async fn replace_by_snapshot(&self, offset: Offset) -> Result<Offset, EngineError> {
-        if let Some(id) = self.last_batch_end(offset).await? {
+        let has_state = self.shared().snapshots.newest_with_records().is_some();
+        if !has_state && let Some(id) = self.last_batch_end(offset).await? {
             let written = async { self.create_snapshot(id).await?.freeze().await };
             match written.await {
                 Ok(_)
-                | Err(SnapshotWriteError::AlreadyKnown { .. } | SnapshotWriteError::Outdated { .. }) => {}
+                | Err(
+                    SnapshotWriteError::AlreadyKnown { .. }
+                    | SnapshotWriteError::Outdated { .. }
+                    | SnapshotWriteError::WouldLoseState { .. },
+                ) => {}
                 Err(error) => return Err(error.into()),
             }
         }
 
         // Also if the log starts there already: an earlier call may have left files.
-        match self.snapshots().into_iter().rfind(|(id, _)| id.end_offset <= offset) {
+        let can_be_start =
+            |id: SnapshotId| id.end_offset <= offset && self.shared().state_before(id).is_none();
+        match self.snapshots().into_iter().rfind(|(id, _)| can_be_start(*id)) {
             Some((id, _)) => Ok(self.delete_before(id).await?),
             None => Ok(self.start_offset()),
         }

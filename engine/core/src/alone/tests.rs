@@ -131,3 +131,40 @@ fn records_are_freed_on_a_disk_that_is_almost_full() {
         assert_eq!(log.free_before(Offset(10)).await.unwrap(), Offset(10));
     });
 }
+
+#[test]
+fn a_snapshot_that_is_written_while_others_free_stays_the_newest_one() {
+    let mut written = 0;
+    for seed in 0..30 {
+        let machine =
+            Machine::with_disk(SimDisk::new(FileSystem::Weak, seed), Latency::Between(10, 100), seed);
+
+        machine.block_on(async {
+            let log = open(&machine).await;
+            for _ in 0..8 {
+                append(&log).await;
+            }
+
+            let pause = || log.rt().sleep(Duration::from_micros(log.rt().random() % 3000));
+            let free = async |offset| {
+                pause().await;
+                log.free_before(Offset(offset)).await.unwrap_or_else(|error| panic!("seed {seed}: {error}"))
+            };
+            let write = async {
+                pause().await;
+                // It may come too late, and is refused before it begins.
+                let mut writer = log.create_snapshot(SnapshotId::new(5, 1)).await.ok()?;
+                writer.append(&["state"]).await.unwrap();
+                pause().await;
+                Some(writer.freeze().await.unwrap_or_else(|error| panic!("seed {seed}: {error}")).id)
+            };
+
+            let frees = futures_util::future::join_all([2, 5, 8].map(free));
+            if let (Some(id), _) = futures_util::future::join(write, frees).await {
+                assert_eq!(log.latest_snapshot(), Some(id), "seed {seed}");
+                written += 1;
+            }
+        });
+    }
+    assert!(written >= 5, "{written} snapshots");
+}

@@ -22,7 +22,7 @@ use crate::lane::shared::ops::{InstallOp, LogOp, VerifiedSnapshot};
 use crate::lane::shared::order::Hold;
 use crate::lane::shared::received::is_ahead;
 use crate::lane::shared::snapshot_ops::{BulkOp, WriterId};
-use crate::lane::shared::snapshots::check_is_newer;
+use crate::lane::shared::snapshots::{EMPTY_SNAPSHOT_BYTES, check_is_newer};
 use crate::lane::shared::state::Shared;
 use crate::sync::oneshot::oneshot;
 use crate::values::error::{fences, reason};
@@ -275,11 +275,26 @@ impl BulkLane {
             return Err(SnapshotWriteError::Conflict { id, cause: cause.clone() });
         }
         check_is_newer(&shared.snapshots, id)?;
+        self.check_keeps_state(prepared)?;
         publish(&*self.disk, &shared.part_dir, prepared).await.map_err(|cause| self.failed(cause))?;
         shared.snapshots.published(id, prepared.summary().bytes);
         start_cleaning_if_needed(shared);
         tracing::info!(target: target!(), %id, bytes = prepared.summary().bytes, "snapshot published");
         Ok(())
+    }
+
+    /// In a log that is alone, an empty snapshot must not take the place of one with records, or of one that is still written.
+    fn check_keeps_state(&self, prepared: &Prepared) -> Result<(), SnapshotWriteError> {
+        if !self.shared.config.is_alone || prepared.summary().bytes > EMPTY_SNAPSHOT_BYTES {
+            return Ok(());
+        }
+
+        let id = prepared.id();
+        let others = self.parts.values().filter(|part| part.path != prepared.path() && !part.removed);
+        let unfinished = others.map(|part| part.id).filter(|other| other.end_offset <= id.end_offset).max();
+
+        let state = self.shared.snapshots.newest_with_records().or(unfinished);
+        state.map_or(Ok(()), |state| Err(SnapshotWriteError::WouldLoseState { id, state }))
     }
 
     async fn discard(&mut self, writer: WriterId) {

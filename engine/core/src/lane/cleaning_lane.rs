@@ -149,6 +149,10 @@ impl CleaningLane {
         };
         if let Some(id) = id {
             self.verify(id).await?;
+            if let Some(state) = self.shared.state_before(id) {
+                return Err(DeleteError::WouldLoseState { id, state });
+            }
+
             let (answer, moved) = oneshot();
             self.shared.log_queue.push(LogOp::MoveStart(MoveStartOp { id, answer }))?;
             self.left = match self.shared.answer(moved).await? {
@@ -182,6 +186,9 @@ impl CleaningLane {
         for (pair, bytes) in snapshots.windows(2).zip(bytes_kept(&segments, &snapshots)) {
             let [(oldest, len), (next, _)] = pair else { continue };
             if next.end_offset > committed || shared.snapshots.is_fetched(*oldest, now) {
+                break;
+            }
+            if shared.state_before(*next).is_some() {
                 break;
             }
             let extra_bytes = bytes.saturating_sub(shared.config.retention_bytes.unwrap_or(u64::MAX));

@@ -323,6 +323,9 @@ impl MetadataLog {
         let share = self.take_share(batch.bytes.len())?;
         self.queue(share, None, |order| {
             check_place(order.next, order.last_epoch, base, epoch)?;
+            if self.shared().config.is_alone && epoch > order.last_epoch {
+                return Err(AppendError::Alone);
+            }
             // A caller that has truncated the log knows what became of its appends.
             if let Some(failure) = &order.failure
                 && !matches!(**failure.error(), AppendError::Truncated)

@@ -6,7 +6,6 @@ use crate::log::handle::MetadataLog;
 use crate::log::ticket::Ticket;
 use crate::sync::blocking::block_on;
 use crate::sync::oneshot::oneshot;
-use crate::values::error::QueueClosed;
 use crate::values::ids::{Epoch, NodeId, Voter};
 use crate::values::outcome::append::AppendError;
 use crate::values::outcome::epoch::{EpochError, LeadError, LeaderChangeError};
@@ -91,7 +90,13 @@ impl MetadataLog {
     }
 
     /// Ends the leadership of this log. Appends that are queued still become durable; later ones are refused.
+    ///
+    /// It has no effect on a log that [is alone](MetadataLog::open_alone).
     pub fn resign(&self) {
+        if self.shared().config.is_alone {
+            return;
+        }
+
         self.shared().log_queue.with(|order, _| order.end_leadership());
         self.shared().contents.wake_all();
         self.shared().report_role();
@@ -114,12 +119,15 @@ impl MetadataLog {
         let (answer, begun) = oneshot();
         self.shared().log_queue.push_with(|order| {
             let (last, led) = (order.last_epoch, order.leading);
+            if self.shared().config.is_alone && epoch.0 > last.0.saturating_add(1) {
+                return Err(EpochError::Skips { given: epoch });
+            }
             if epoch > last {
                 order.last_epoch = epoch;
                 order.end_leadership();
             }
             let op = BeginEpochOp { epoch, last, led, turn: order.turn, answer };
-            Ok::<_, QueueClosed>((LogOp::BeginEpoch(op), ()))
+            Ok((LogOp::BeginEpoch(op), ()))
         })?;
         self.shared().answer(begun).await?
     }

@@ -22,6 +22,9 @@ impl LeaderBatch {
         let batch = parse(config, &bytes)?;
         batch.check_crc().map_err(bad_batch)?;
         let summary = check_records(config, &batch)?;
+        if config.is_alone && summary.changes_quorum() {
+            return Err(AppendError::Alone);
+        }
         Ok(LeaderBatch::new(bytes, summary))
     }
 

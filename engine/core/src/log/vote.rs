@@ -60,6 +60,9 @@ impl MetadataLog {
         epoch: Epoch,
         change: VoteChange,
     ) -> Result<VoteOutcome, QuorumWriteError> {
+        if self.shared().config.is_alone {
+            return Err(QuorumWriteError::Alone);
+        }
         if let VoteChange::Follow(node) | VoteChange::Lead(node) = change
             && node.0 < 0
         {

@@ -1,10 +1,15 @@
 //! A log without a quorum, with the records of one program. `open_alone` always uses the real disk.
 
-use crate::support::{NO_OP, append_from_leader, chain, voters_batch};
-use kraftlog::bare_log::{AppendError, DeleteError, MetadataDir, MetadataLog, OpenError, Replayed, Role};
+use crate::support::{NO_OP, append_from_leader, batch, chain, voters_batch};
+use kraftlog::bare_log::{
+    AppendError, DeleteError, Leader, MetadataDir, MetadataLog, OpenError, Replayed, Role,
+};
+use kraftlog::codecs::quorum::{QuorumState, VersionData, Vote};
+use kraftlog::codecs::uuid::Uuid;
 use kraftlog::format::{FormatRequest, format_blocking};
 use kraftlog::io::BackendChoice;
 use kraftlog::io::rt::block_on;
+use kraftlog::snapshot::{SnapshotWriteError, SnapshotWriter};
 use kraftlog::{EngineError, Epoch, ErrorKind, LogConfig, Member, NodeConfig, NodeId, Offset, SnapshotId};
 use std::collections::BTreeMap;
 use std::fs;
@@ -273,4 +278,156 @@ fn a_log_that_has_vanished_begins_again_only_on_purpose() {
 
     fs::remove_file(dir.join("kraftlog.has-log")).unwrap();
     assert_eq!(try_open(dir).unwrap().end_offset(), Offset::ZERO);
+}
+
+/// Appends a record, and begins a snapshot with this state after it.
+fn begin_snapshot(log: &MetadataLog, state: &[&str]) -> SnapshotWriter {
+    append(log, &["in the state"]);
+    let id = SnapshotId { end_offset: log.end_offset(), epoch: log.last_epoch() };
+
+    let mut writer = log.create_snapshot_blocking(id).unwrap();
+    writer.append_blocking(state).unwrap();
+    writer
+}
+
+/// The records of the newest snapshot, and those after it.
+fn state_and_records(log: &MetadataLog) -> Vec<String> {
+    let (mut replay, mut values) = (log.replay(None), Vec::new());
+    loop {
+        match replay.next_blocking().unwrap() {
+            Replayed::Batch(batch) => {
+                let records = batch.records().unwrap();
+                values.extend(
+                    records.map(|record| String::from_utf8_lossy(record.unwrap().payload()).into_owned()),
+                );
+            }
+            Replayed::CaughtUp(_) => return values,
+            _ => {}
+        }
+    }
+}
+
+/// Another task had appended a record after the snapshot. The call returned `Ok`, and the next replay was empty.
+#[test]
+fn freeing_ends_at_the_newest_snapshot_with_records() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut log = try_open(folder.path()).unwrap();
+    // The smallest snapshot that has a record.
+    begin_snapshot(&log, &["s"]).freeze_blocking().unwrap();
+    append(&log, &["later"]);
+
+    for _ in 0..2 {
+        assert_eq!(block_on(log.free_before(log.end_offset())).unwrap(), Offset(1));
+        log.close_blocking().unwrap();
+        log = try_open(folder.path()).unwrap();
+        assert_eq!(state_and_records(&log), ["s", "later"]);
+    }
+
+    let error = begin_snapshot(&log, &[]).freeze_blocking().unwrap_err();
+    assert!(matches!(error, SnapshotWriteError::WouldLoseState { .. }), "{error}");
+
+    // As the message advises.
+    begin_snapshot(&log, &["empty"]).freeze_blocking().unwrap();
+    assert_eq!(block_on(log.free_before(log.end_offset())).unwrap(), log.end_offset());
+    assert_eq!(state_and_records(&log), ["empty"]);
+}
+
+#[test]
+fn freeing_does_not_overtake_a_snapshot_that_is_still_written() {
+    let folder = tempfile::tempdir().unwrap();
+    let log = try_open(folder.path()).unwrap();
+    let free = || block_on(log.free_before(log.end_offset())).unwrap();
+
+    let given_up = begin_snapshot(&log, &["state"]);
+    assert_eq!(free(), Offset(0));
+    drop(given_up);
+    assert_eq!(free(), Offset(1));
+
+    let writer = begin_snapshot(&log, &["state"]);
+    append(&log, &["later"]);
+    assert_eq!(free(), Offset(1));
+    writer.freeze_blocking().unwrap();
+    assert_eq!(free(), Offset(2));
+    assert_eq!(state_and_records(&log), ["state", "later"]);
+}
+
+/// Release 0.1.5 leaves these two snapshots if it is killed in `free_before`.
+#[test]
+fn no_removal_prefers_a_later_empty_snapshot_to_the_state() {
+    let folder = tempfile::tempdir().unwrap();
+    let log = open_bare(folder.path(), LogConfig::for_own_records()).unwrap();
+    log.initialize_leader_epoch_blocking(Epoch(1)).unwrap();
+    let [state, empty] = [&["state"][..], &[]].map(|records| {
+        append(&log, &["a"]);
+        let id = SnapshotId { end_offset: log.update_high_watermark(log.end_offset()), epoch: Epoch(1) };
+        let mut writer = log.create_snapshot_blocking(id).unwrap();
+        writer.append_blocking(records).unwrap();
+        writer.freeze_blocking().unwrap().id
+    });
+    log.close_blocking().unwrap();
+
+    let mut config = LogConfig::for_own_records();
+    config.retention_bytes = Some(0);
+    let (log, _) = block_on(MetadataLog::open_alone(folder.path(), config)).unwrap();
+
+    assert_eq!(log.clean_blocking().unwrap(), Offset::ZERO);
+    assert!(matches!(log.delete_before_blocking(empty), Err(DeleteError::WouldLoseState { .. })));
+    assert_eq!(block_on(log.free_before(log.end_offset())).unwrap(), state.end_offset);
+    assert_eq!(log.earliest_snapshot(), Some(state));
+}
+
+/// After a vote, each append failed, and so did each later `open_alone`.
+#[test]
+fn no_call_of_a_quorum_makes_the_log_unusable() {
+    let calls: [fn(&MetadataLog) -> bool; 9] = [
+        |log| {
+            let state =
+                QuorumState { leader_id: None, leader_epoch: 70, voted: None, version_data: VersionData::V1 };
+            log.quorum_state().write_blocking(&state).is_err()
+        },
+        |log| log.vote_blocking(Epoch(70), Vote { id: 2, directory_id: Uuid::ZERO }, log.position()).is_err(),
+        |log| log.follow_blocking(Epoch(70), NodeId(2)).is_err(),
+        |log| log.append_as_follower(Epoch(70), batch(log.end_offset().0, 70, 1)).is_err(),
+        |log| log.append_at(log.end_offset(), Epoch(70), batch(0, 70, 1)).is_err(),
+        |log| log.append_as_leader(log.last_epoch(), voters_batch(0, 1, 7)).is_err(),
+        |log| log.initialize_leader_epoch_blocking(Epoch(i32::MAX)).is_err(),
+        |log| {
+            let leader = Leader { node: NodeId(2), epoch: Epoch(70) };
+            block_on(log.store_snapshot(SnapshotId::new(100, 70), leader)).is_err()
+        },
+        |log| {
+            log.resign();
+            log.truncate_to_blocking(Offset::ZERO).is_err()
+        },
+    ];
+
+    let folder = tempfile::tempdir().unwrap();
+    for (number, is_refused) in calls.into_iter().enumerate() {
+        let log = try_open(folder.path()).unwrap();
+        assert!(is_refused(&log), "call {number}");
+        append(&log, &["a"]);
+        log.close_blocking().unwrap();
+    }
+    assert_eq!(replayed(&try_open(folder.path()).unwrap()).len(), calls.len());
+}
+
+/// Each open logged the warning "quorum-state is missing, but the log is not empty".
+#[test]
+fn a_sound_log_opens_without_a_warning() {
+    let folder = tempfile::tempdir().unwrap();
+    let steps: [fn(&MetadataLog); 5] = [
+        |_| {},
+        |log| append(log, &["a"]),
+        |_| {},
+        |log| assert_eq!(block_on(log.free_before(log.end_offset())).unwrap(), log.end_offset()),
+        |log| append(log, &["b"]),
+    ];
+
+    for step in steps.repeat(2) {
+        let (log, report) =
+            block_on(MetadataLog::open_alone(folder.path(), LogConfig::for_own_records())).unwrap();
+        assert!(report.is_quiet(), "{report}");
+        step(&log);
+        log.close_blocking().unwrap();
+    }
 }

@@ -60,6 +60,8 @@ pub(crate) fn check_received(
     let has_node_id = shared.config.node_id.is_some();
     shared.log_queue.with(|order, _| match order.leading {
         Some(leading) => Err(SnapshotReceiveError::IsLeader { epoch: leading.epoch }),
+        // It is between two of its epochs.
+        None if shared.config.is_alone => Err(SnapshotReceiveError::IsLeader { epoch: order.last_epoch }),
         None if order.follows(epoch, has_node_id) => Ok(()),
         None => Err(SnapshotReceiveError::NotFollowing { epoch, recorded: order.epoch_in_refusal(epoch) }),
     })?;

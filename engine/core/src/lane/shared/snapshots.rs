@@ -40,7 +40,14 @@ pub(crate) struct Snapshots {
     losses: Mutex<BTreeMap<SnapshotId, u64>>,
     /// What readers have found in the snapshots that are not listed because of it.
     damage: Mutex<BTreeMap<SnapshotId, SnapshotError>>,
+    /// The newest snapshot with more than [`EMPTY_SNAPSHOT_BYTES`], also if it was lost: the records before it must then stay, too.
+    newest_with_records: Mutex<Option<SnapshotId>>,
+    /// Calls of `free_before` take turns, so each other snapshot writer is one of the program.
+    pub(crate) freeing: futures_util::lock::Mutex<()>,
 }
+
+/// The length of a snapshot without records and voters: its header batch and its footer batch.
+pub(crate) const EMPTY_SNAPSHOT_BYTES: u64 = 83 + 75;
 
 /// The identity of a snapshot's file. A lost snapshot can be written or fetched again, and is another file then.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,8 +65,13 @@ struct FetchedAt {
 
 impl Snapshots {
     pub(crate) fn new(contents: Arc<Observed<Contents>>, now: Duration) -> Snapshots {
+        let newest_with_records = contents
+            .with(|contents| contents.snapshots().known().rfind(|(_, len)| *len > EMPTY_SNAPSHOT_BYTES));
+
         Snapshots {
             contents,
+            newest_with_records: Mutex::new(newest_with_records.map(|(id, _)| id)),
+            freeing: futures_util::lock::Mutex::new(()),
             bulk_queue: Queue::new(()),
             serve_queue: Queue::new(()),
             bulk_started: Mutex::new(false),
@@ -181,7 +193,15 @@ impl Snapshots {
     /// Adds a snapshot that is durable under its name. The complete file was verified before.
     pub(crate) fn published(&self, id: SnapshotId, len: u64) {
         self.verified(id);
+        if len > EMPTY_SNAPSHOT_BYTES {
+            *self.newest_with_records.lock() = Some(id);
+        }
         self.contents.change(|contents| contents.add_snapshot(id, len));
+    }
+
+    /// Only for a log that is alone, whose snapshots have no voters.
+    pub(crate) fn newest_with_records(&self) -> Option<SnapshotId> {
+        *self.newest_with_records.lock()
     }
 
     /// Removes a snapshot whose file is damaged or missing, unless it has a new file.

@@ -30,7 +30,7 @@ use crate::sync::{Mutex, OnceLock};
 use crate::values::config::LogConfig;
 use crate::values::conflict::ReplayConflict;
 use crate::values::error::{Fenced, QueueClosed};
-use crate::values::ids::{Epoch, NodeId, Offset};
+use crate::values::ids::{Epoch, NodeId, Offset, SnapshotId};
 use kraftlog_io::{Disk, IoError, Rt};
 use std::any::Any;
 use std::collections::VecDeque;
@@ -86,6 +86,13 @@ impl Shared {
         if let Some(times) = contents.commit_times() {
             times.record_up_to(high_watermark, &*self.rt, &self.metrics.commit_latency);
         }
+    }
+
+    /// In a log that is alone: the snapshot with the state of the program, if the empty snapshot `id` comes after it.
+    /// The log must not start at `id` then.
+    pub(crate) fn state_before(&self, id: SnapshotId) -> Option<SnapshotId> {
+        let state = self.snapshots.newest_with_records().filter(|_| self.config.is_alone);
+        state.filter(|state| state.end_offset < id.end_offset)
     }
 
     /// For the field `node` of an event.

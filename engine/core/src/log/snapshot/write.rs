@@ -187,6 +187,8 @@ impl SnapshotWriter {
     /// With [`check_records`](crate::LogConfig::check_records): [`SnapshotWriteError::NoMetadataVersion`],
     /// [`SnapshotWriteError::NoClusterId`], or [`SnapshotWriteError::UnfinishedTransaction`] if records are missing.
     ///
+    /// [`SnapshotWriteError::WouldLoseState`] in a log that is alone.
+    ///
     /// [`SnapshotWriteError::AlreadyKnown`] or [`SnapshotWriteError::Outdated`] if another writer has
     /// published the same snapshot or a newer one in the meantime. After any error except `Fenced`, this
     /// snapshot does not exist. After `Fenced`, the next open finds out whether it exists.

@@ -211,6 +211,11 @@ pub enum AppendError {
     /// The log is closed.
     #[error("the log is closed")]
     Closed,
+    /// The log is from [`open_alone`](crate::MetadataLog::open_alone), and the batch has voters, or is of another leader or epoch.
+    #[error(
+        "a log from `open_alone` takes no voters, and no records of another leader or epoch; append your records with the epoch `last_epoch`"
+    )]
+    Alone,
 }
 
 impl AppendError {
@@ -231,6 +236,7 @@ impl AppendError {
             | AppendError::AmbiguousEnd { .. }
             | AppendError::EpochGoesDown { .. } => ErrorKind::Refused,
             AppendError::Empty
+            | AppendError::Alone
             | AppendError::BadRecord { .. }
             | AppendError::BadControl(_)
             | AppendError::BatchTooLarge { .. }

@@ -60,6 +60,17 @@ pub enum DeleteError {
         "this log is not from `open_alone`, so others may need the state of its records; write a snapshot of that state, and call `delete_before`"
     )]
     NotAlone,
+    /// In a log that is alone, the snapshot has no records, and an older one has the state of the program.
+    #[error(
+        "snapshot {id} has no records, and snapshot {state} has your state; write a newer snapshot of that state, and name it"
+    )]
+    #[non_exhaustive]
+    WouldLoseState {
+        /// The snapshot given.
+        id: SnapshotId,
+        /// The snapshot that stays.
+        state: SnapshotId,
+    },
 }
 
 impl DeleteError {
@@ -68,7 +79,9 @@ impl DeleteError {
         match self {
             DeleteError::Unknown { .. } | DeleteError::NotAlone => ErrorKind::Invalid,
             DeleteError::NotCommitted { .. } | DeleteError::Fetched { .. } => ErrorKind::Retry,
-            DeleteError::WrongEpoch { .. } | DeleteError::Conflict(_) => ErrorKind::Refused,
+            DeleteError::WrongEpoch { .. }
+            | DeleteError::Conflict(_)
+            | DeleteError::WouldLoseState { .. } => ErrorKind::Refused,
             DeleteError::Snapshot(error) => error.kind(),
             DeleteError::Io(cause) => io_kind(cause),
             DeleteError::Fenced(_) | DeleteError::Closed => ErrorKind::Fenced,

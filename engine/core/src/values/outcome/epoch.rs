@@ -73,6 +73,15 @@ pub enum EpochError {
     /// The log is closed.
     #[error("the log is closed")]
     Closed,
+    /// The log is from [`open_alone`](crate::MetadataLog::open_alone), and each later open needs a higher epoch.
+    #[error(
+        "a log from `open_alone` skips no epoch, and epoch {given} is not the next one; append with the epoch `last_epoch`"
+    )]
+    #[non_exhaustive]
+    Skips {
+        /// The epoch given.
+        given: Epoch,
+    },
 }
 
 impl EpochError {
@@ -84,6 +93,7 @@ impl EpochError {
             | EpochError::NotRecorded { .. }
             | EpochError::HasLeader { .. }
             | EpochError::NoNodeId { .. }
+            | EpochError::Skips { .. }
             | EpochError::Ended { .. } => ErrorKind::Refused,
             EpochError::Io(cause) => io_kind(cause),
             EpochError::Fenced(_) | EpochError::Closed => ErrorKind::Fenced,

@@ -127,6 +127,11 @@ pub enum QuorumWriteError {
     /// The log is closed.
     #[error("the log is closed")]
     Closed,
+    /// The log is from [`open_alone`](crate::MetadataLog::open_alone).
+    #[error(
+        "a log from `open_alone` has no quorum, and stores no vote; give a node of a quorum another directory"
+    )]
+    Alone,
 }
 
 impl QuorumWriteError {
@@ -140,6 +145,7 @@ impl QuorumWriteError {
             | QuorumWriteError::OwnEpoch { .. }
             | QuorumWriteError::LeaderKnown { .. } => ErrorKind::Refused,
             QuorumWriteError::OwnId { .. }
+            | QuorumWriteError::Alone
             | QuorumWriteError::NegativeId { .. }
             | QuorumWriteError::Invalid { .. }
             | QuorumWriteError::OtherCluster { .. } => ErrorKind::Invalid,

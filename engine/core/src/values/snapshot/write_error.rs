@@ -158,6 +158,18 @@ pub enum SnapshotWriteError {
         /// The id asked for.
         id: SnapshotId,
     },
+    /// In a log that [is alone](crate::MetadataLog::open_alone), it has no records, and would replace a snapshot that has some, or that is
+    /// still written.
+    #[error(
+        "snapshot {id} has no records, and would replace the state in snapshot {state}; if your state is empty now, write one record that says so"
+    )]
+    #[non_exhaustive]
+    WouldLoseState {
+        /// The id asked for.
+        id: SnapshotId,
+        /// The snapshot that stays.
+        state: SnapshotId,
+    },
 }
 
 impl SnapshotWriteError {
@@ -169,6 +181,7 @@ impl SnapshotWriteError {
             | SnapshotWriteError::BelowLogStart { .. }
             | SnapshotWriteError::AboveHighWatermark { .. }
             | SnapshotWriteError::InsideTransaction { .. }
+            | SnapshotWriteError::WouldLoseState { .. }
             | SnapshotWriteError::Conflict { .. } => ErrorKind::Refused,
             SnapshotWriteError::WrongEpoch { .. }
             | SnapshotWriteError::NotBatchAligned { .. }
