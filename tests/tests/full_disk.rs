@@ -7,6 +7,9 @@
 
 #![allow(clippy::disallowed_methods, reason = "the test takes space away and gives it back")]
 
+#[cfg(target_os = "linux")]
+#[path = "full_disk/alone.rs"]
+mod alone;
 mod support;
 
 use kraftlog::codecs::quorum::{QuorumState, VersionData};

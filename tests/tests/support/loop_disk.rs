@@ -1,4 +1,4 @@
-//! A small file system of its own: an ext4 in a file, mounted through a loop device, or a tmpfs.
+//! A small file system of its own: an ext4 or xfs in a file, mounted through a loop device, or a tmpfs.
 //!
 //! What the file system keeps in its cache is not in the backing file: a copy of the file is what a
 //! disk would have after a power cut. Needs root, loop devices and `mkfs.ext4`; where one is missing
@@ -32,15 +32,24 @@ pub(crate) struct Mounted {
 
 /// Makes an ext4 of so many MiB in the file `image`.
 pub(crate) fn make_ext4(image: &Path, mib: u64) -> Result<(), NotRun> {
+    // All of it for us: root's reserve would be used by a test that is root, and by no other.
+    make("mkfs.ext4", &["-q", "-F", "-m", "0"], image, mib)
+}
+
+/// Makes an xfs of the smallest size in the file `image`.
+pub(crate) fn make_xfs(image: &Path) -> Result<(), NotRun> {
+    make("mkfs.xfs", &["-q"], image, 300)
+}
+
+fn make(program: &str, options: &[&str], image: &Path, mib: u64) -> Result<(), NotRun> {
     needs_root()?;
     let file = std::fs::File::create(image).expect("an image file");
     file.set_len(mib << 20).expect("room for an image");
-    // All of it for us: root's reserve would be used by a test that is root, and by no other.
-    let made = Command::new("mkfs.ext4").args(["-q", "-F", "-m", "0"]).arg(image).output();
+    let made = Command::new(program).args(options).arg(image).output();
     match made {
-        Err(error) => Err(NotRun(format!("mkfs.ext4 cannot be started: {error}"))),
+        Err(error) => Err(NotRun(format!("{program} cannot be started: {error}"))),
         Ok(made) if !made.status.success() => {
-            Err(NotRun(format!("mkfs.ext4 failed: {}", String::from_utf8_lossy(&made.stderr).trim())))
+            Err(NotRun(format!("{program} failed: {}", String::from_utf8_lossy(&made.stderr).trim())))
         }
         Ok(_) => Ok(()),
     }
@@ -63,6 +72,11 @@ impl Mounted {
         let mut mounted = mount(&["-t", "ext4", "-o", &format!("loop,{options}"), source], at)?;
         mounted.image = Some(image.to_path_buf());
         Ok(mounted)
+    }
+
+    /// Mounts the xfs in `image`.
+    pub(crate) fn xfs(image: &Path, at: &Path) -> Result<Mounted, NotRun> {
+        mount(&["-t", "xfs", "-o", "loop", image.to_str().expect("a path in UTF-8")], at)
     }
 
     /// Mounts an empty tmpfs of so many KiB.

@@ -3,17 +3,20 @@
 //! Nobody else has these records, so a record is committed when it is durable. The same rule would let a member of a
 //! quorum commit records that the others remove. So the open refuses each directory that shows a node, a vote, or voters.
 //!
-//! No file says that a log is alone, and this module has no write of its own. An open creates the directory, and begins
-//! an epoch. A removal publishes an empty snapshot, and then removes what is before it. A crash between these two steps
-//! leaves the old records in the log.
+//! An open creates the directory, and begins an epoch. A removal publishes an empty snapshot, unless the program has snapshots of
+//! its own, and then removes what is before it. A crash between these two steps leaves the old records in the log.
+//! A step that finds the disk full is repeated with the space of the reserve (`lane/log_lane/reserve.rs`).
 //!
-//! The caller's thread runs this module. It locks only the contents, and only to set and read one flag.
+//! The caller's thread runs this module. It locks the contents to set one flag, and removals wait for their turn.
 
 use crate::error::EngineError;
-use crate::files::dir::{MetadataDir, check_path};
+use crate::files::dir::{DirError, MetadataDir, check_path};
+use crate::files::reserve::release_reserve;
+use crate::lane::shared::ops::LogOp;
 use crate::log::handle::MetadataLog;
 use crate::recover::decide::decision::recorded_voters;
 use crate::sync::on_lane::on_lane;
+use crate::sync::oneshot::oneshot;
 use crate::values::config::{LogConfig, Role};
 use crate::values::error::ErrorKind;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
@@ -26,12 +29,13 @@ use kraftlog_codecs::batch::BatchHeader;
 use kraftlog_codecs::names::{BOOTSTRAP_CHECKPOINT, META_PROPERTIES, METADATA_PARTITION_DIR, QUORUM_STATE};
 use kraftlog_io::atomic::create_dir_all_durably;
 use kraftlog_io::task::unblock;
-use kraftlog_io::{BackendChoice, Disk, Rt, ThreadRt};
+use kraftlog_io::{BackendChoice, Disk, IoErrorKind, LockError, Rt, ThreadRt};
 use std::path::Path;
 
 impl MetadataLog {
     /// Opens a log that belongs to no quorum, as the write-ahead log of one program. Creates `path` if it is missing,
-    /// locks it, recovers the log from any crash, and begins the next epoch.
+    /// locks it, recovers the log from any crash, and begins the next epoch. On a full disk, the log opens, and can be read and
+    /// [freed](Self::free_before).
     ///
     /// Append with the epoch [`last_epoch`](Self::last_epoch). Each record is committed as soon as it is durable, so a
     /// [`replay`](Self::replay) returns it, and no truncation removes it. Such a log leads until it is closed: it refuses votes,
@@ -57,9 +61,18 @@ impl MetadataLog {
         let (rt, _) =
             unblock(move || ThreadRt::from_env_or_portable(&new_dir, BackendChoice::Portable)).await?;
         create_dir(&*rt, path).await?;
+
+        let dir = match MetadataDir::open(path, BackendChoice::Auto).await {
+            // The lock file does not exist, so no log is open here.
+            Err(DirError::Lock(LockError::Io(cause))) if cause.kind() == IoErrorKind::NoSpace => {
+                free_reserve(&*rt, path).await?;
+                return open_with_reserve(MetadataDir::open(path, BackendChoice::Auto).await?, config).await;
+            }
+            dir => dir?,
+        };
         drop(rt);
 
-        open_locked(MetadataDir::open(path, BackendChoice::Auto).await?, config).await
+        open_locked(dir, config).await
     }
 
     /// Removes the records before `offset` from a log that [is alone](Self::open_alone), and returns the new log start.
@@ -68,8 +81,7 @@ impl MetadataLog {
     /// The records of one append stay or go together, and only durable ones go. So the log may start below `offset`.
     /// A file is removed when all its records are; the last segment always stays.
     ///
-    /// **This call and the next open need a few free blocks on the disk.** So free records before the disk is full, or keep
-    /// a file of some MiB that you can remove then.
+    /// It works on a full disk, too: the log keeps 1 MiB for that.
     ///
     /// If you keep a state in [snapshots](Self::create_snapshot), this frees only up to the newest one at or before `offset`, also while you
     /// write your first one. Otherwise an empty snapshot takes the place of the records.
@@ -87,6 +99,19 @@ impl MetadataLog {
 
         let offset = offset.min(self.durable_end());
         let _turn = self.shared().snapshots.freeing.lock().await;
+
+        let loan = Loan(self);
+        let mut freed = self.free_up_to(offset).await;
+        if freed.as_ref().is_err_and(lacks_space_for_snapshot) {
+            loan.borrow().await?;
+            freed = self.free_up_to(offset).await;
+        }
+
+        loan.end().await;
+        freed
+    }
+
+    async fn free_up_to(&self, offset: Offset) -> Result<Offset, EngineError> {
         loop {
             let start = self.start_offset();
             match self.replace_by_snapshot(offset).await {
@@ -136,6 +161,35 @@ impl MetadataLog {
     }
 }
 
+/// The use of the reserve. Its drop gives the space back to the log, also if the future of a call is dropped.
+struct Loan<'a>(&'a MetadataLog);
+
+impl Loan<'_> {
+    async fn borrow(&self) -> Result<(), DeleteError> {
+        let (shared, (answer, lent)) = (self.0.shared(), oneshot());
+        shared.log_queue.push(LogOp::LendReserve { answer })?;
+        shared.answer(lent).await?.map_err(|cause| shared.fenced_or(DeleteError::Io(cause)))
+    }
+
+    /// Waits until the log has taken the space back. If it is closed or fenced, its next call says so.
+    async fn end(self) {
+        let log = self.0;
+        drop(self);
+        let _ = log.flush().await;
+    }
+}
+
+impl Drop for Loan<'_> {
+    fn drop(&mut self) {
+        // If the log is closed, the first append after the next open takes the space.
+        let _ = self.0.shared().log_queue.push(LogOp::TakeReserveBack);
+    }
+}
+
+fn lacks_space_for_snapshot(error: &EngineError) -> bool {
+    matches!(error.downcast_ref(), Some(SnapshotWriteError::Io(cause)) if cause.kind() == IoErrorKind::NoSpace)
+}
+
 fn check_config(config: &LogConfig) -> Result<(), EngineError> {
     // The open of an observer removes acknowledged records after a damaged batch.
     if config.node_id.is_some() || config.static_voters.is_some() || config.role == Role::Observer {
@@ -157,7 +211,45 @@ async fn create_dir(rt: &dyn Rt, path: &Path) -> Result<(), OpenError> {
     created.await?.unwrap_or(Err(OpenError::LaneGone))
 }
 
+/// For a directory whose log is not open.
+async fn free_reserve(rt: &dyn Rt, path: &Path) -> Result<(), OpenError> {
+    let part_dir = path.join(METADATA_PARTITION_DIR);
+    let freed = on_lane(rt, path, move |disk| {
+        Box::pin(async move {
+            if disk.stat(&part_dir).await?.is_some() {
+                release_reserve(&*disk, &part_dir).await?;
+            }
+            Ok(())
+        })
+    });
+    freed.await?.unwrap_or(Err(OpenError::LaneGone))
+}
+
 async fn open_locked(dir: MetadataDir, config: LogConfig) -> Result<(MetadataLog, OpenReport), EngineError> {
+    match open_and_lead(dir.clone(), config.clone()).await {
+        // A crash may have left a segment without its index files.
+        Err(error) if matches!(error.downcast_ref(), Some(OpenError::NoSpace { .. })) => {
+            free_reserve(&**dir.rt(), dir.path()).await?;
+            open_with_reserve(dir, config).await
+        }
+        opened => opened,
+    }
+}
+
+/// To be called after [`free_reserve`].
+async fn open_with_reserve(
+    dir: MetadataDir,
+    config: LogConfig,
+) -> Result<(MetadataLog, OpenReport), EngineError> {
+    let (log, report) = open_and_lead(dir, config).await?;
+    Loan(&log).end().await;
+    Ok((log, report))
+}
+
+async fn open_and_lead(
+    dir: MetadataDir,
+    config: LogConfig,
+) -> Result<(MetadataLog, OpenReport), EngineError> {
     let path = dir.path().to_path_buf();
     let config = LogConfig { is_alone: true, ..config };
     let (log, report) = open_unless_of_quorum(dir, config).await.map_err(|error| {

@@ -168,3 +168,33 @@ fn a_snapshot_that_is_written_while_others_free_stays_the_newest_one() {
     }
     assert!(written >= 5, "{written} snapshots");
 }
+
+/// Another program takes the last free byte.
+fn fill_disk(machine: &Machine) {
+    let capacity = machine.disk().files().values().map(|bytes| bytes.len() as u64).sum();
+    machine.disk().set_capacity(Some(capacity));
+}
+
+#[test]
+fn a_removal_that_is_dropped_on_a_full_disk_gives_the_reserve_back() {
+    for seed in 0..40 {
+        let machine =
+            Machine::with_disk(SimDisk::new(FileSystem::Weak, seed), Latency::Between(10, 100), seed);
+        machine.block_on(async {
+            let log = open(&machine).await;
+            for _ in 0..6 {
+                append(&log).await;
+            }
+            fill_disk(&machine);
+
+            let timeout = log.rt().sleep(Duration::from_micros(seed * 100));
+            drop(futures_util::future::select(Box::pin(log.free_before(Offset(1))), timeout).await);
+            assert_eq!(log.free_before(Offset(2)).await.unwrap(), Offset(2), "seed {seed}");
+
+            let timeout = log.rt().sleep(Duration::from_micros(seed * 100));
+            drop(futures_util::future::select(Box::pin(log.free_before(Offset(3))), timeout).await);
+            machine.disk().set_capacity(None);
+            assert_eq!(append(&log).await, Offset(7), "seed {seed}");
+        });
+    }
+}

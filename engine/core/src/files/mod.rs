@@ -10,6 +10,7 @@ mod dir_lock;
 pub(crate) mod foreign_change;
 pub(crate) mod open_files;
 pub(crate) mod read_groups;
+pub(crate) mod reserve;
 pub(crate) mod segment_walk;
 pub(crate) mod snapshot;
 pub(crate) mod steps;

@@ -190,7 +190,9 @@ impl BulkLane {
     /// snapshot. Otherwise a full disk would stay full.
     async fn check_space(&mut self, writer: WriterId, bytes: u64) -> Result<(), SnapshotWriteError> {
         let reserved = self.shared.config.disk_free_bytes_min;
-        if reserved == 0 {
+        // With an empty snapshot, a log that is alone makes room.
+        let is_empty = self.shared.config.is_alone && self.part(writer).len + bytes <= EMPTY_SNAPSHOT_BYTES;
+        if reserved == 0 || is_empty {
             return Ok(());
         }
         if self.space < bytes {

@@ -193,7 +193,7 @@ impl LogConfig {
             retention_bytes: None,
             retention_ms: None,
             segment_bytes_max: 8 << 20,
-            // On a disk that is almost full, only the snapshot of `free_before` can make room.
+            // On a disk that is almost full, only a snapshot can make room.
             disk_free_bytes_min: 0,
             ..LogConfig::default()
         }

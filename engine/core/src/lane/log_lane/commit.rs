@@ -210,6 +210,7 @@ impl LogLane {
     }
 
     async fn prepare_space(&mut self, group: Group) -> Result<(), IoError> {
+        self.keep_reserve().await?;
         if !self.is_announced(group) {
             self.announce(group).await.inspect_err(|_| self.state_file.announced.withdraw())?;
         }

@@ -3,7 +3,7 @@
 use crate::lane::log_lane::commit::newest_epoch;
 use crate::lane::shared::ops::BeginEpochOp;
 use crate::lane::shared::order::Leading;
-use crate::lane::shared::state::LogLane;
+use crate::lane::shared::state::{LogLane, Reserve};
 use crate::values::ids::Epoch;
 use crate::values::outcome::epoch::EpochError;
 use crate::values::target::target;
@@ -65,9 +65,16 @@ impl LogLane {
             epochs
         });
         let text = epochs_file::format(epochs.entries());
-        let replaced = self.replace_or_free(names::LEADER_EPOCH_CHECKPOINT, &text).await;
-        replaced.map_err(|cause| self.not_begun(cause))?;
-        self.epochs_on_disk = epochs.last();
+        match self.replace_or_free(names::LEADER_EPOCH_CHECKPOINT, &text).await {
+            Ok(()) => self.epochs_on_disk = epochs.last(),
+            // Nobody else learns of this epoch, so the file can wait until the first append completes the reserve.
+            Err(cause) if self.shared.config.is_alone && self.is_full(&cause) => {
+                if self.reserve == Reserve::Complete {
+                    self.reserve = Reserve::Short;
+                }
+            }
+            Err(cause) => return Err(self.not_begun(cause)),
+        }
         self.shared.contents.change_quietly(|contents| contents.begin_epoch(op.epoch));
         self.vote.begun(op.epoch);
         tracing::info!(target: target!(), node = self.shared.node(), epoch = %op.epoch, "epoch begun as leader");

@@ -18,6 +18,7 @@ mod new_voter;
 mod other_process;
 mod pause;
 mod replace;
+mod reserve;
 pub(crate) mod roll;
 pub(crate) mod run;
 mod shared_batches;

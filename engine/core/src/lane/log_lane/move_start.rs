@@ -5,7 +5,7 @@
 //! checks the snapshot before this, and removes the files afterwards.
 
 use crate::contents::removal::{Removed, move_start};
-use crate::lane::shared::state::LogLane;
+use crate::lane::shared::state::{LogLane, Reserve};
 use crate::values::ids::SnapshotId;
 use crate::values::outcome::delete::DeleteError;
 use kraftlog_io::{IoError, IoErrorKind};
@@ -42,11 +42,17 @@ impl LogLane {
     async fn record_start(&mut self) {
         // Until it is replaced.
         self.epochs_on_disk = None;
-        if let Err(cause) = self.write_start().await
-            && cause.kind() == IoErrorKind::NoSpace
-            && self.free_space().await.is_ok()
-        {
+        if !self.write_start().await.is_err_and(|cause| cause.kind() == IoErrorKind::NoSpace) {
+            return;
+        }
+
+        let borrows = matches!(self.reserve, Reserve::Short | Reserve::Complete);
+        let freed = if borrows { self.lend_reserve().await } else { self.free_space().await };
+        if freed.is_ok() {
             let _ = self.write_start().await;
+        }
+        if borrows {
+            self.take_reserve_back().await;
         }
     }
 

@@ -2,7 +2,7 @@
 //! it has no timer.
 
 use crate::contents::log::Contents;
-use crate::lane::shared::state::{LogLane, PauseFor};
+use crate::lane::shared::state::{LogLane, PauseFor, Reserve};
 use kraftlog_io::BoxFuture;
 use std::time::Duration;
 
@@ -61,7 +61,9 @@ impl LogLane {
         if self.shared.fenced().is_some() {
             return None;
         }
-        if self.active.missing_zeros(contents.active().bytes, &self.shared.config).is_some() {
+        if self.active.missing_zeros(contents.active().bytes, &self.shared.config).is_some()
+            && matches!(self.reserve, Reserve::NotKept | Reserve::Complete)
+        {
             return Some(PauseFor::Zeros);
         }
 

@@ -146,6 +146,8 @@ impl LogLane {
                 let moved = self.move_start(op.id).await;
                 op.answer.send(moved);
             }
+            Some(LogOp::LendReserve { answer }) => answer.send(self.lend_reserve().await),
+            Some(LogOp::TakeReserveBack) => self.take_reserve_back().await,
             Some(LogOp::RecordDamage { offset, answer }) => {
                 self.record_damage(offset).await;
                 answer.send(());

@@ -14,7 +14,7 @@ use crate::lane::shared::cleaning::Cleaning;
 use crate::lane::shared::failure::ReceivedFailures;
 use crate::lane::shared::order::Order;
 use crate::lane::shared::snapshots::Snapshots;
-use crate::lane::shared::state::{LogLane, Shared};
+use crate::lane::shared::state::{LogLane, Reserve, Shared};
 use crate::lane::shared::state_file::StateFile;
 use crate::metrics::Metrics;
 use crate::recover::apply::partition_dir::Apply;
@@ -172,6 +172,7 @@ fn lane(
         epochs_on_disk: shared.contents.with(|contents| contents.epochs().last()),
         has_removed_epochs: false,
         state_file: StateFile::default(),
+        reserve: if shared.config.is_alone { Reserve::Short } else { Reserve::NotKept },
         producer_snapshots: found.producer_snapshots.clone(),
         damaged: None,
         pending: VecDeque::new(),

@@ -22,6 +22,7 @@ use crate::values::snapshot::head::SnapshotHead;
 use crate::values::snapshot::receive_error::SnapshotReceiveError;
 use bytes::Bytes;
 use kraftlog_codecs::quorum::QuorumState;
+use kraftlog_io::IoError;
 use std::time::Duration;
 
 /// What the log lane does, in the order of the calls.
@@ -40,6 +41,11 @@ pub(crate) enum LogOp {
     Truncate(TruncateOp),
     InstallSnapshot(InstallOp),
     MoveStart(MoveStartOp),
+    /// Frees the [reserve](crate::lane::shared::state::Reserve) for a removal of records.
+    LendReserve {
+        answer: Sender<Result<(), IoError>>,
+    },
+    TakeReserveBack,
     /// Tells the next open that a read of this offset has found damage.
     RecordDamage {
         offset: Offset,

@@ -148,6 +148,7 @@ pub(crate) struct LogLane {
     /// That file may have epochs of records that were removed from the end of the log. `kraftlog.state` tells that to the next open.
     pub(crate) has_removed_epochs: bool,
     pub(crate) state_file: StateFile,
+    pub(crate) reserve: Reserve,
     /// Kafka's files, for as long as `kraftlog.state` is older than they are.
     pub(crate) producer_snapshots: Vec<String>,
     /// The first offset that could not be read because of damage.
@@ -165,6 +166,18 @@ pub(crate) struct LogLane {
     pub(crate) borrowers_panic: Option<Mutex<Box<dyn Any + Send>>>,
     /// The work for which the sleeping lane has a timer.
     pub(crate) pause_for: Option<PauseFor>,
+}
+
+/// The space that the log keeps for a full disk; see `lane/log_lane/reserve.rs`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Reserve {
+    /// The log is not alone.
+    NotKept,
+    /// The file may be missing, or too short.
+    Short,
+    Complete,
+    /// A removal of records uses the space.
+    Lent,
 }
 
 /// Work of the log lane that waits for a time without appends.
