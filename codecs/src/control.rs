@@ -17,7 +17,9 @@ pub use voters::{Endpoint, Voter, Voters};
 use crate::cursor::{Put, Reader};
 use crate::error::{DecodeError, EncodeError};
 use crate::json::{self, Object};
+use crate::secrets::Length;
 use crate::tagged::{self, UnknownTags};
+use std::fmt;
 use tags::show;
 
 /// The types of control records (`ControlRecordType`).
@@ -153,7 +155,7 @@ pub struct EndTxnMarker {
 }
 
 /// A control record of any type.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ControlRecord<'a> {
     /// A leader started its epoch.
@@ -179,6 +181,26 @@ pub enum ControlRecord<'a> {
         /// The complete value.
         value: &'a [u8],
     },
+}
+
+impl fmt::Debug for ControlRecord<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ControlRecord::LeaderChange(change) => f.debug_tuple("LeaderChange").field(change).finish(),
+            ControlRecord::SnapshotHeader(header) => f.debug_tuple("SnapshotHeader").field(header).finish(),
+            ControlRecord::SnapshotFooter(footer) => f.debug_tuple("SnapshotFooter").field(footer).finish(),
+            ControlRecord::KRaftVersion(version) => f.debug_tuple("KRaftVersion").field(version).finish(),
+            ControlRecord::Voters(voters) => f.debug_tuple("Voters").field(voters).finish(),
+            ControlRecord::Abort(marker) => f.debug_tuple("Abort").field(marker).finish(),
+            ControlRecord::Commit(marker) => f.debug_tuple("Commit").field(marker).finish(),
+            ControlRecord::Unknown { type_id, key, value } => f
+                .debug_struct("Unknown")
+                .field("type_id", type_id)
+                .field("key", &Length::of(key))
+                .field("value", &Length::of(value))
+                .finish(),
+        }
+    }
 }
 
 impl<'a> ControlRecord<'a> {

@@ -5,16 +5,24 @@
 //! slice. After an error, callers must stop. All error paths are out of line.
 
 use crate::error::{DecodeError, EncodeError};
+use crate::secrets::Length;
 use crate::uuid::Uuid;
 use crate::varint;
+use std::fmt;
 
 /// Longest string that Kafka writes or reads, in bytes of UTF-8.
 pub const STRING_BYTES_MAX: usize = 0x7fff;
 
 /// Reads values from the front of a slice.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy)]
 pub struct Reader<'a> {
     rest: &'a [u8],
+}
+
+impl fmt::Debug for Reader<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Reader").field("rest", &Length::of(self.rest)).finish()
+    }
 }
 
 macro_rules! fixed {

@@ -5,9 +5,11 @@
 //! are base64 with padding, UUIDs have 22 characters, doubles have the form of `Double.toString`, and NaN
 //! and infinities are strings.
 
+use crate::secrets::Length;
 use crate::uuid::Uuid;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use std::fmt;
 use std::io::Write as _;
 
 /// Writes one JSON object. It adds the commas and the names of the fields.
@@ -21,10 +23,15 @@ use std::io::Write as _;
 /// object.end();
 /// assert_eq!(out, br#"{"brokerId":7,"name":"foo"}"#);
 /// ```
-#[derive(Debug)]
 pub struct Object<'o> {
     out: &'o mut Vec<u8>,
     empty: bool,
+}
+
+impl fmt::Debug for Object<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Object").field("out", &Length::of(self.out)).field("empty", &self.empty).finish()
+    }
 }
 
 impl<'o> Object<'o> {

@@ -41,6 +41,7 @@ pub mod producer_snapshot;
 pub mod properties;
 pub mod quorum;
 pub mod quoted;
+pub mod secrets;
 pub mod tagged;
 mod text_lines;
 pub mod transactions;

@@ -5,12 +5,20 @@
 //! writer, as in Kafka. This writes no `\u` escapes, so text that is not ASCII is different after a round
 //! trip: use ASCII values. The caller gives the text of the line with the date.
 
+use crate::secrets::{BROKER, redact_config};
 use std::collections::BTreeMap;
+use std::fmt;
 
-/// Keys and values, sorted by key. If a key is repeated, the last value is used.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+/// Keys and values, sorted by key. If a key is repeated, the last value is used. `Debug` hides each value that may be a secret.
+#[derive(Clone, Default, PartialEq, Eq)]
 pub struct Properties {
     entries: BTreeMap<String, String>,
+}
+
+impl fmt::Debug for Properties {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_map().entries(self.iter().map(|(key, value)| (key, shown_value(key, value)))).finish()
+    }
 }
 
 /// Why the text is not a properties file.
@@ -80,7 +88,7 @@ impl<K: Into<String>, V: Into<String>> FromIterator<(K, V)> for Properties {
 }
 
 /// One key of a file with its value.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Entry {
     /// Number of its first line, from 1.
@@ -89,6 +97,21 @@ pub struct Entry {
     pub key: String,
     /// The value.
     pub value: String,
+}
+
+impl fmt::Debug for Entry {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Entry")
+            .field("line", &self.line)
+            .field("key", &self.key)
+            .field("value", &shown_value(&self.key, &self.value))
+            .finish()
+    }
+}
+
+/// The value for `Debug`. The file may be that of a broker, whose rule hides the most.
+fn shown_value<'v>(key: &str, value: &'v str) -> &'v str {
+    redact_config(BROKER, key, value)
 }
 
 /// The entries of a file in their order, also those with a repeated key.

@@ -10,13 +10,21 @@
 
 use crate::cursor::{Put, Reader};
 use crate::error::{DecodeError, EncodeError};
+use crate::secrets::Length;
 use crate::varint;
+use std::fmt;
 
 /// Borrowed tagged fields that the schema does not know, in ascending order.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub struct UnknownTags<'a> {
     raw: &'a [u8],
     count: u32,
+}
+
+impl fmt::Debug for UnknownTags<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("UnknownTags").field("raw", &Length::of(self.raw)).field("count", &self.count).finish()
+    }
 }
 
 impl<'a> UnknownTags<'a> {
@@ -87,10 +95,19 @@ impl<'a> IntoIterator for &UnknownTags<'a> {
 }
 
 /// [`UnknownTags`] that owns its bytes.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Default, PartialEq, Eq, Hash)]
 pub struct UnknownTagsBuf {
     raw: Box<[u8]>,
     count: u32,
+}
+
+impl fmt::Debug for UnknownTagsBuf {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("UnknownTagsBuf")
+            .field("raw", &Length::of(&self.raw))
+            .field("count", &self.count)
+            .finish()
+    }
 }
 
 impl UnknownTagsBuf {

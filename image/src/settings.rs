@@ -114,3 +114,23 @@ impl PartialEq for Quota {
 }
 
 impl Eq for Quota {}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use kraftlog_codecs::secrets::is_secret_config;
+
+    #[test]
+    fn of_kafkas_dynamic_broker_configs_only_the_passwords_are_secrets() {
+        let is_secret = |name: &str| is_secret_config(ConfigResource::BROKER, name, "");
+        let lines = include_str!("dynamic-broker-configs.txt").lines().filter(|line| !line.starts_with('#'));
+
+        for (name, kind) in lines.map(|line| line.split_once(' ').unwrap_or((line, ""))) {
+            for name in [name, &format!("listener.name.internal.{name}")] {
+                assert_eq!(is_secret(name), kind == "password", "{name}");
+            }
+        }
+        assert!(is_secret("config.providers.vault.param.pin"));
+        assert!(is_secret_config(ConfigResource::TOPIC, "Mirror.PASSWORD", ""));
+    }
+}

@@ -1,9 +1,7 @@
-//! What is printed in the place of a secret. `kraftlog_image` says which values are secrets.
+//! What is printed in the place of a secret. `kraftlog_codecs` says which values are secrets.
 
-use kraftlog_image::is_secret_config;
-
-/// Kafka's text in place of a secret.
-pub(crate) const REDACTED: &str = "[redacted]";
+pub(crate) use kraftlog_codecs::secrets::REDACTED;
+use kraftlog_codecs::secrets::redact_config;
 
 /// Whether secrets are printed.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -15,7 +13,9 @@ pub(crate) enum Secrets {
 impl Secrets {
     /// What is printed for the value of a config.
     pub(crate) fn config<'v>(self, resource_type: i8, name: &str, value: &'v str) -> &'v str {
-        let is_hidden = self == Secrets::Hidden && is_secret_config(resource_type, name, value);
-        if is_hidden { REDACTED } else { value }
+        match self {
+            Secrets::Hidden => redact_config(resource_type, name, value),
+            Secrets::Shown => value,
+        }
     }
 }

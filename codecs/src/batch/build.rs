@@ -9,7 +9,9 @@ use super::records::CONTROL_KEY_BYTES_MIN;
 use crate::control::ControlRecord;
 use crate::cursor::Put;
 use crate::error::EncodeError;
+use crate::secrets::Length;
 use crate::varint;
+use std::fmt;
 
 /// Largest base offset of a new batch: the offsets of its records cannot overflow.
 const BASE_OFFSET_MAX: i64 = i64::MAX - i32::MAX as i64;
@@ -87,7 +89,6 @@ pub enum AppendError {
 /// assert_eq!(Batch::check(&bytes)?.records()?.count(), 1);
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
-#[derive(Debug)]
 pub struct BatchBuilder<'b> {
     buf: &'b mut Vec<u8>,
     /// Position of the batch in `buf`.
@@ -95,6 +96,18 @@ pub struct BatchBuilder<'b> {
     options: BatchOptions,
     count: i32,
     finished: bool,
+}
+
+impl fmt::Debug for BatchBuilder<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("BatchBuilder")
+            .field("buf", &Length::of(self.buf))
+            .field("start", &self.start)
+            .field("options", &self.options)
+            .field("count", &self.count)
+            .field("finished", &self.finished)
+            .finish()
+    }
 }
 
 impl<'b> BatchBuilder<'b> {

@@ -10,6 +10,8 @@
 use super::header::BatchHeader;
 use crate::cursor::Reader;
 use crate::error::DecodeError;
+use crate::secrets::Length;
+use std::fmt;
 
 /// Smallest size of a KRaft record: length, attributes, two deltas, key length, value length, one byte of
 /// value, header count.
@@ -18,7 +20,7 @@ const RECORD_BYTES_MIN: usize = 8;
 pub(super) const CONTROL_KEY_BYTES_MIN: usize = 4;
 
 /// One record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Record<'a> {
     /// The offset.
     pub offset: i64,
@@ -28,6 +30,17 @@ pub struct Record<'a> {
     pub key: Option<&'a [u8]>,
     /// The value. In a KRaft batch, it is present and not empty.
     pub value: Option<&'a [u8]>,
+}
+
+impl fmt::Debug for Record<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Record")
+            .field("offset", &self.offset)
+            .field("timestamp", &self.timestamp)
+            .field("key", &self.key.map(Length::of))
+            .field("value", &self.value.map(Length::of))
+            .finish()
+    }
 }
 
 impl<'a> Record<'a> {

@@ -4,12 +4,20 @@ use super::header::{BatchHeader, CRC_FROM, HEADER_BYTES};
 use super::records::{GeneralRecords, Records};
 use crate::crc;
 use crate::error::DecodeError;
+use crate::secrets::Length;
+use std::fmt;
 
 /// One complete batch.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy)]
 pub struct Batch<'a> {
     header: BatchHeader,
     bytes: &'a [u8],
+}
+
+impl fmt::Debug for Batch<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Batch").field("header", &self.header).field("bytes", &Length::of(self.bytes)).finish()
+    }
 }
 
 impl<'a> Batch<'a> {
@@ -113,11 +121,21 @@ pub enum Tail {
 
 /// Iterator over consecutive batches. It returns the position of each and the batch, or an error. The first
 /// error is the last item.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Batches<'a> {
     bytes: &'a [u8],
     position: usize,
     failed: Option<DecodeError>,
+}
+
+impl fmt::Debug for Batches<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Batches")
+            .field("bytes", &Length::of(self.bytes))
+            .field("position", &self.position)
+            .field("failed", &self.failed)
+            .finish()
+    }
 }
 
 impl<'a> Batches<'a> {

@@ -3,12 +3,13 @@
 //! Each record file is one [`schema!`] block with one line per field, in Kafka's order:
 //!
 //! ```text
-//! name: Type [since V] = default => tag T,
+//! name: Type [since V] [debug F] = default => tag T,
 //! ```
 //!
 //! - `Option<..>` means nullable. The lifetime `'a` is that of the decoded bytes.
 //! - `[since V]` is the first version that has the field. Without it, all versions have the field. For
 //!   lower versions, a decoded field has its default, and only the default can be encoded.
+//! - `[debug F]` is for a field that can contain a secret. `Debug` shows what the closure `F` makes of the record.
 //! - `= default` is Kafka's default. Without it, the default of the type is used (0, empty, null).
 //! - `=> tag T` makes it a tagged field, which is written only if it differs from its default.
 //!
@@ -324,15 +325,24 @@ macro_rules! schema {
     (@struct [$(#[$doc:meta])*] $name:ident {
         $(
             $(#[$field_doc:meta])*
-            $field:ident: $ty:ty $([since $since:literal])? $(= $default:expr)? $(=> tag $tag:literal)?
+            $field:ident: $ty:ty $([since $since:literal])? $([debug $debug:expr])? $(= $default:expr)? $(=> tag $tag:literal)?
         ),* $(,)?
     }) => {
         $(#[$doc])*
-        #[derive(Clone, Copy, Debug, PartialEq)]
+        #[derive(Clone, Copy, PartialEq)]
         pub struct $name<'a> {
             $($(#[$field_doc])* pub $field: $ty,)*
             /// Unknown tagged fields, which are kept unchanged.
             pub unknown_tags: $crate::tagged::UnknownTags<'a>,
+        }
+
+        impl std::fmt::Debug for $name<'_> {
+            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                f.debug_struct(stringify!($name))
+                    $(.field(stringify!($field), &schema!(@debug self, $field $(, $debug)?)))*
+                    .field("unknown_tags", &self.unknown_tags)
+                    .finish()
+            }
         }
 
         impl Default for $name<'_> {
@@ -498,6 +508,11 @@ macro_rules! schema {
         }
     };
     (@has_field $version:ident, [$field:ident] $name:ident) => { $version >= $name::since(stringify!($field)) };
+    (@debug $self:ident, $field:ident) => { $self.$field };
+    (@debug $self:ident, $field:ident, $debug:expr) => {{
+        let shown: fn(&Self) -> _ = $debug;
+        shown($self)
+    }};
     (@default) => { Default::default() };
     (@default $default:expr) => { $default };
     (@since) => { 0 };

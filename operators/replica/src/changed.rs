@@ -1,14 +1,26 @@
 //! The single steps in a [`Notice::Changed`](crate::Notice::Changed), from its batches.
 
 use kraftlog_core::codecs::batch::{Batch, Batches};
+use kraftlog_core::codecs::secrets::Length;
 use kraftlog_core::image::{Event, Image, Journal, Replayer};
+use std::fmt;
 
 /// The fields of a [`Notice::Changed`](crate::Notice::Changed), which may have been copied for another thread.
-#[derive(Debug, Clone, Copy)]
+#[derive(Clone, Copy)]
 pub struct ChangeSteps<'a> {
     before: &'a Image,
     end_offset: i64,
     batches: &'a [u8],
+}
+
+impl fmt::Debug for ChangeSteps<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ChangeSteps")
+            .field("before", &self.before)
+            .field("end_offset", &self.end_offset)
+            .field("batches", &Length::of(self.batches))
+            .finish()
+    }
 }
 
 impl<'a> ChangeSteps<'a> {

@@ -4,9 +4,11 @@ use crate::error::ObserveError;
 use crate::security::SettingError;
 use crate::wire::Address;
 use kraftlog_core::codecs::features::MetadataVersion;
+use kraftlog_core::codecs::secrets::Length;
 use kraftlog_core::image::Image;
 use kraftlog_core::{Leader, NodeId, Offset, OpenReport, SnapshotId};
 use std::error::Error;
+use std::fmt;
 use std::path::Path;
 
 /// The state of an observer.
@@ -51,7 +53,7 @@ impl Status {
 }
 
 /// Something has happened.
-#[derive(Debug, Clone, Copy)]
+#[derive(Clone, Copy)]
 #[non_exhaustive]
 pub enum Notice<'a> {
     /// The copy is open.
@@ -113,6 +115,39 @@ pub enum Notice<'a> {
     NotRenewed(&'a SettingError),
     /// An attempt has failed, and the observer tries again.
     Retrying(&'a ObserveError),
+}
+
+impl fmt::Debug for Notice<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Notice::Opened { cluster_id, node_id, report } => f
+                .debug_struct("Opened")
+                .field("cluster_id", cluster_id)
+                .field("node_id", node_id)
+                .field("report", report)
+                .finish(),
+            Notice::Status(status) => f.debug_tuple("Status").field(status).finish(),
+            Notice::Following { leader, address } => {
+                f.debug_struct("Following").field("leader", leader).field("address", address).finish()
+            }
+            Notice::Saved { path } => f.debug_struct("Saved").field("path", path).finish(),
+            Notice::Removing { path } => f.debug_struct("Removing").field("path", path).finish(),
+            Notice::Snapshot(id) => f.debug_tuple("Snapshot").field(id).finish(),
+            Notice::MetadataVersion(version) => f.debug_tuple("MetadataVersion").field(version).finish(),
+            Notice::ChangesBegin(image) => f.debug_tuple("ChangesBegin").field(image).finish(),
+            Notice::Changed { before, after, batches } => f
+                .debug_struct("Changed")
+                .field("before", before)
+                .field("after", after)
+                .field("batches", &Length::of(batches))
+                .finish(),
+            Notice::NoSnapshots(cause) => f.debug_tuple("NoSnapshots").field(cause).finish(),
+            Notice::Resumed => f.write_str("Resumed"),
+            Notice::OtherQuorum(address) => f.debug_tuple("OtherQuorum").field(address).finish(),
+            Notice::NotRenewed(cause) => f.debug_tuple("NotRenewed").field(cause).finish(),
+            Notice::Retrying(cause) => f.debug_tuple("Retrying").field(cause).finish(),
+        }
+    }
 }
 
 /// Why a run has ended without an error. The log is closed.

@@ -10,7 +10,7 @@ const LAYERS: [(&str, &[&str]); 9] = [
     (
         "codecs",
         &[
-            "error varint crc encoding quoted text_lines names properties",
+            "error varint crc encoding quoted text_lines names secrets properties",
             "uuid cursor tagged json features compress",
             "control metadata index producer_snapshot epochs offsets_file partition_metadata meta_properties quorum",
             "batch transactions",
@@ -31,7 +31,7 @@ const LAYERS: [(&str, &[&str]); 9] = [
         "image",
         &[
             "error group prefetch name_order tree tree_difference map trie trie_difference",
-            "replica_codes partition entry page stored_page page_editor page_difference topics topic_difference settings secrets security nodes incomplete",
+            "replica_codes partition entry page stored_page page_editor page_difference topics topic_difference settings security nodes incomplete",
             "image difference broker_partitions event loss effects",
             "new_topics new_settings topic_editor waiting_changes config_packer pack draft records undo",
             "replay load write journal editor",

@@ -4,7 +4,9 @@ use super::frame::{FRAME_VERSION, read_long_frame};
 use super::schema::{TagPath, TagVisitor};
 use crate::cursor::{Put, Reader};
 use crate::error::{DecodeError, EncodeError};
+use crate::secrets::Length;
 pub(super) use partition::{PARTITION, PARTITION_VERSION_MAX};
+use std::fmt;
 
 /// A decoded record and its version.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -16,7 +18,7 @@ pub struct Framed<'a> {
 }
 
 /// A record of an unknown type or version.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub struct UnknownRecord<'a> {
     /// Kafka's number for the type.
     pub api_key: i16,
@@ -24,6 +26,16 @@ pub struct UnknownRecord<'a> {
     pub version: i16,
     /// All bytes after the frame.
     pub body: &'a [u8],
+}
+
+impl fmt::Debug for UnknownRecord<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("UnknownRecord")
+            .field("api_key", &self.api_key)
+            .field("version", &self.version)
+            .field("body", &Length::of(self.body))
+            .finish()
+    }
 }
 
 macro_rules! records {

@@ -9,20 +9,33 @@ use crate::values::ids::Offset;
 use crate::values::outcome::read::Fetched;
 use bytes::{Bytes, BytesMut};
 use kraftlog_codecs::batch::BatchHeader;
+use kraftlog_codecs::secrets::Length;
 use std::collections::VecDeque;
+use std::fmt;
 use std::ops::Range;
 
 /// A larger answer is not copied under the lock of the log, and not kept.
 const KEPT_ANSWER_BYTES_MAX: usize = 32 << 10;
 
 /// One checked batch of the log.
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 struct RecentBatch {
     base: Offset,
     next: Offset,
     bytes: Bytes,
     /// Size of the buffer that the batch shares with others, if it is the last one in it; otherwise 0.
     buffer_bytes: usize,
+}
+
+impl fmt::Debug for RecentBatch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("RecentBatch")
+            .field("base", &self.base)
+            .field("next", &self.next)
+            .field("bytes", &Length::of(&self.bytes))
+            .field("buffer_bytes", &self.buffer_bytes)
+            .finish()
+    }
 }
 
 /// The newest batches, in buffers of at most `bytes_max` bytes together.

@@ -7,7 +7,9 @@
 use crate::files::steps::SECTOR_BYTES;
 use crate::files::zeros::len_before_zeros;
 use bytes::BytesMut;
+use kraftlog_codecs::secrets::Length;
 use kraftlog_io::{File, IoError, Op};
+use std::fmt;
 use std::mem::take;
 use std::path::{Path, PathBuf};
 
@@ -80,11 +82,20 @@ impl ForeignChange {
 
 /// For each group since the last look, and for the one before, the position of its last byte that is not zero. Whatever cuts records off the
 /// end of the segment takes one of these bytes with it, also if later groups follow.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(crate) struct LastBytes {
     positions: Vec<u64>,
     /// All reads use it in turn.
     buffer: BytesMut,
+}
+
+impl fmt::Debug for LastBytes {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("LastBytes")
+            .field("positions", &self.positions)
+            .field("buffer", &Length::of(&self.buffer))
+            .finish()
+    }
 }
 
 impl LastBytes {

@@ -17,9 +17,11 @@ use crate::values::position::{EpochEnd, Validity};
 use crate::values::snapshot::receive_error::SnapshotReceiveError;
 use crate::values::snapshot::write_error::SnapshotWriteError;
 use bytes::Bytes;
+use kraftlog_codecs::secrets::Length;
+use std::fmt;
 
 /// A leader's answer to a fetch.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum FetchAnswer {
     /// The logs are equal up to the follower's end.
@@ -34,6 +36,20 @@ pub enum FetchAnswer {
     Diverging(EpochEnd),
     /// The leader has removed the records, or the follower has none: fetch this snapshot.
     Snapshot(SnapshotId),
+}
+
+impl fmt::Debug for FetchAnswer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            FetchAnswer::Records { bytes, high_watermark } => f
+                .debug_struct("Records")
+                .field("bytes", &Length::of(bytes))
+                .field("high_watermark", high_watermark)
+                .finish(),
+            FetchAnswer::Diverging(end) => f.debug_tuple("Diverging").field(end).finish(),
+            FetchAnswer::Snapshot(id) => f.debug_tuple("Snapshot").field(id).finish(),
+        }
+    }
 }
 
 impl FetchAnswer {

@@ -30,13 +30,13 @@ use crate::values::target::target;
 use bytes::Bytes;
 use kraftlog_codecs::batch::{Batch, BatchHeader, Record};
 use kraftlog_codecs::error::DecodeError;
+use kraftlog_codecs::secrets::Length;
 use std::fmt;
 
 /// Size of a read from the log. A larger batch is read completely.
 const READ_BYTES: usize = 1 << 20;
 
 /// One step of a [`Replay`].
-#[derive(Debug)]
 #[non_exhaustive]
 pub enum Replayed {
     /// The encoded records of the zero checkpoint, which the first leader has to write into the log. They are
@@ -78,8 +78,31 @@ pub enum Replayed {
     },
 }
 
+impl fmt::Debug for Replayed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Replayed::Bootstrap(records) => {
+                let lengths = Vec::from_iter(records.iter().map(|record| Length::of(record)));
+                f.debug_tuple("Bootstrap").field(&lengths).finish()
+            }
+            Replayed::Snapshot { id, head } => {
+                f.debug_struct("Snapshot").field("id", id).field("head", head).finish()
+            }
+            Replayed::Batch(batch) => f.debug_tuple("Batch").field(batch).finish(),
+            Replayed::SnapshotEnd { id } => f.debug_struct("SnapshotEnd").field("id", id).finish(),
+            Replayed::CaughtUp(id) => f.debug_tuple("CaughtUp").field(id).finish(),
+            Replayed::Restart { damaged, fault, from } => f
+                .debug_struct("Restart")
+                .field("damaged", damaged)
+                .field("fault", fault)
+                .field("from", from)
+                .finish(),
+        }
+    }
+}
+
 /// A batch of metadata records.
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct ReplayBatch {
     header: BatchHeader,
     bytes: Bytes,
@@ -88,6 +111,17 @@ pub struct ReplayBatch {
     snapshot: Option<SnapshotId>,
     /// Records below this offset were returned before.
     from: Offset,
+}
+
+impl fmt::Debug for ReplayBatch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ReplayBatch")
+            .field("header", &self.header)
+            .field("bytes", &Length::of(&self.bytes))
+            .field("snapshot", &self.snapshot)
+            .field("from", &self.from)
+            .finish_non_exhaustive()
+    }
 }
 
 impl ReplayBatch {

@@ -43,13 +43,20 @@ pub enum Standing {
 }
 
 /// Kafka's reason. `Display` has the name of the code and the message, which may quote a value of the request.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Refusal {
     /// Kafka's error code.
     pub code: i16,
     /// Kafka's message.
     pub message: Option<String>,
+}
+
+impl fmt::Debug for Refusal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        // Kafka quotes a value that it refuses, also a secret.
+        f.debug_struct("Refusal").field("code", &self.code).finish_non_exhaustive()
+    }
 }
 
 impl Standing {

@@ -5,12 +5,14 @@ use super::directory::Directory;
 use super::walk::Walk;
 use kraftlog_codecs::batch::BatchHeader;
 use kraftlog_codecs::partition_metadata::PartitionMetadata;
+use kraftlog_codecs::secrets::Length;
 use kraftlog_codecs::{epochs, names};
 use kraftlog_core::internal::{META_PROPERTIES_BYTES_MAX, epochs_from, file_changed_error};
 use kraftlog_core::snapshot::checkpoint_path;
 use kraftlog_core::{Epoch, Offset, SnapshotId};
 use kraftlog_io::disk::read_file;
 use kraftlog_io::{Disk, IoError};
+use std::fmt;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
@@ -33,12 +35,21 @@ pub struct Excerpt {
 }
 
 /// The content of a file of an [`Excerpt`].
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub enum ExcerptFile {
     /// These bytes.
     Bytes(Vec<u8>),
     /// A part of another file. A running node may change that file, so check the result.
     Part(PathBuf, Range<u64>),
+}
+
+impl fmt::Debug for ExcerptFile {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ExcerptFile::Bytes(bytes) => f.debug_tuple("Bytes").field(&Length::of(bytes)).finish(),
+            ExcerptFile::Part(path, range) => f.debug_tuple("Part").field(path).field(range).finish(),
+        }
+    }
 }
 
 impl Directory {

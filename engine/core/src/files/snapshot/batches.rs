@@ -12,16 +12,28 @@ use bytes::{Bytes, BytesMut};
 use kraftlog_codecs::batch::{Batch, BatchHeader, Records};
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::metadata::examine;
+use kraftlog_codecs::secrets::Length;
 use kraftlog_io::buf::{ROOM_STEP_BYTES, for_read};
 use kraftlog_io::{File, IoError};
 use std::collections::VecDeque;
+use std::fmt;
 
 /// A checked batch of a snapshot, which owns its bytes. Clones share them.
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct SnapshotBatch {
     header: BatchHeader,
     bytes: Bytes,
     position: u64,
+}
+
+impl fmt::Debug for SnapshotBatch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SnapshotBatch")
+            .field("header", &self.header)
+            .field("bytes", &Length::of(&self.bytes))
+            .field("position", &self.position)
+            .finish()
+    }
 }
 
 impl SnapshotBatch {

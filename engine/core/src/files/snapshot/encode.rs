@@ -16,7 +16,9 @@ use kraftlog_codecs::batch::{
 };
 use kraftlog_codecs::control::{ControlRecord, KRaftVersion, SnapshotFooter, SnapshotHeader};
 use kraftlog_codecs::cursor::{Put, Sizer};
+use kraftlog_codecs::secrets::Length;
 use kraftlog_codecs::{crc, varint};
+use std::fmt;
 
 /// Bytes of a record in addition to its value, its lengths, and its offset: attributes, timestamp delta, null
 /// key, header count.
@@ -34,7 +36,6 @@ pub struct Head {
 }
 
 /// Encodes records into the batches of a snapshot.
-#[derive(Debug)]
 pub struct SnapshotEncoder {
     epoch: Epoch,
     bytes_max: usize,
@@ -44,6 +45,19 @@ pub struct SnapshotEncoder {
     /// Time and record count of the incomplete batch.
     opened_at: i64,
     count: i32,
+}
+
+impl fmt::Debug for SnapshotEncoder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SnapshotEncoder")
+            .field("epoch", &self.epoch)
+            .field("bytes_max", &self.bytes_max)
+            .field("next_offset", &self.next_offset)
+            .field("open", &Length::of(&self.open))
+            .field("opened_at", &self.opened_at)
+            .field("count", &self.count)
+            .finish()
+    }
 }
 
 impl SnapshotEncoder {

@@ -9,8 +9,10 @@ use crate::files::snapshot::complete::{BatchScan, SnapshotSummary, Step, Verifie
 use crate::values::snapshot::fault::{SnapshotError, SnapshotFault};
 use crate::values::snapshot::head::SnapshotHead;
 use kraftlog_codecs::batch::Batch;
+use kraftlog_codecs::secrets::Length;
 use kraftlog_io::buf::{PAGE_BYTES, room_for, skip_for};
 use kraftlog_io::{IoError, Op};
+use std::fmt;
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -19,7 +21,6 @@ use std::path::{Path, PathBuf};
 pub(crate) const READ_BYTES: usize = 256 * 1024;
 
 /// A snapshot file that is read batch by batch. Each batch is checked and borrowed from one buffer.
-#[derive(Debug)]
 pub struct SnapshotFile {
     source: Source,
     scan: BatchScan,
@@ -28,6 +29,19 @@ pub struct SnapshotFile {
     start: usize,
     end: usize,
     summary: Option<SnapshotSummary>,
+}
+
+impl fmt::Debug for SnapshotFile {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SnapshotFile")
+            .field("source", &self.source)
+            .field("scan", &self.scan)
+            .field("buf", &Length::of(&self.buf))
+            .field("start", &self.start)
+            .field("end", &self.end)
+            .field("summary", &self.summary)
+            .finish()
+    }
 }
 
 impl SnapshotFile {

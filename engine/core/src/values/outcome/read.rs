@@ -5,11 +5,13 @@ use crate::values::ids::{Epoch, Offset};
 use bytes::Bytes;
 use kraftlog_codecs::batch::{Batches, Record};
 use kraftlog_codecs::error::DecodeError;
+use kraftlog_codecs::secrets::Length;
 use kraftlog_io::IoError;
+use std::fmt;
 use std::path::PathBuf;
 
 /// The batches that a read found.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Fetched {
     /// Base offset of the first batch, which is at or below the offset asked for. The offset asked for if
@@ -21,6 +23,16 @@ pub struct Fetched {
     ///
     /// A small batch from the log's memory shares a block of 16 KiB with others, and keeps all of it. Copy what you keep for long.
     pub bytes: Bytes,
+}
+
+impl fmt::Debug for Fetched {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Fetched")
+            .field("start", &self.start)
+            .field("next", &self.next)
+            .field("bytes", &Length::of(&self.bytes))
+            .finish()
+    }
 }
 
 impl Fetched {

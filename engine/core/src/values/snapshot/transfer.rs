@@ -2,6 +2,8 @@
 
 use crate::values::ids::SnapshotId;
 use bytes::Bytes;
+use kraftlog_codecs::secrets::Length;
+use std::fmt;
 
 /// A snapshot from the leader that is durable under its name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -17,7 +19,7 @@ pub struct StoredSnapshot {
 }
 
 /// Part of a snapshot file.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[non_exhaustive]
 pub struct SnapshotBytes {
@@ -30,6 +32,17 @@ pub struct SnapshotBytes {
     /// The bytes. They may start and end inside a batch.
     #[cfg_attr(feature = "serde", serde(with = "crate::values::serialized::bytes"))]
     pub bytes: Bytes,
+}
+
+impl fmt::Debug for SnapshotBytes {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SnapshotBytes")
+            .field("id", &self.id)
+            .field("len", &self.len)
+            .field("position", &self.position)
+            .field("bytes", &Length::of(&self.bytes))
+            .finish()
+    }
 }
 
 impl SnapshotBytes {

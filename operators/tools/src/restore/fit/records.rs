@@ -6,9 +6,11 @@ use kraftlog_codecs::metadata::{
     ArrayBuf, BrokerFeature, ConfigRecord, MetadataRecord, PartitionRecord, RegisterBrokerRecord,
     RemoveTopicRecord, TopicRecord, UnregisterBrokerRecord,
 };
+use kraftlog_codecs::secrets::Length;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_image::{Broker, ConfigResource, Image};
 use std::collections::BTreeSet;
+use std::fmt;
 
 /// The state of a partition after the restore.
 pub(super) struct NewPartition {
@@ -23,11 +25,20 @@ pub(super) struct NewPartition {
     pub(super) epoch: i32,
 }
 
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub(super) struct Records {
     version: MetadataVersion,
     bytes: Vec<u8>,
     lengths: Vec<u32>,
+}
+
+impl fmt::Debug for Records {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Records")
+            .field("version", &self.version)
+            .field("bytes", &Length::of(&self.bytes))
+            .finish_non_exhaustive()
+    }
 }
 
 impl Records {

@@ -1,6 +1,14 @@
-//! Which values of configs are secrets. In doubt, a value is one.
+//! What must not be printed without a request: the values of some configs, and bytes that may contain records. In doubt, a value is a
+//! secret.
 
-use crate::settings::ConfigResource;
+use std::borrow::Cow;
+use std::fmt;
+
+/// Kafka's text in place of a secret.
+pub const REDACTED: &str = "[redacted]";
+
+/// The resource type of a broker.
+pub(crate) const BROKER: i8 = 4;
 
 /// Parts of the names of secret configs. With the ending `key`, they match Kafka's configs of the type password.
 const SECRET_PARTS: [&str; 9] =
@@ -17,26 +25,51 @@ const BROKER_NAMES: &str = "config.providers errors.deadletterqueue.auto.create.
     errors.deadletterqueue.topic.name.prefix sasl.kerberos.kinit.cmd sasl.kerberos.min.time.before.relogin ssl.client.auth \
     ssl.secure.random.implementation";
 
+/// What `Debug` shows in place of bytes that may contain a secret, such as `12 bytes`.
+#[derive(Clone, Copy)]
+pub struct Length(usize);
+
+impl Length {
+    /// The length of these bytes.
+    pub fn of(bytes: &[u8]) -> Length {
+        Length(bytes.len())
+    }
+}
+
+impl fmt::Debug for Length {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} bytes", self.0)
+    }
+}
+
 /// True if the value of a config must not be printed: its name is that of a password or a key, it is a config of brokers that
-/// Kafka does not define, or it is an address with a login. `resource_type` is that of a [`ConfigResource`].
+/// Kafka does not define, or it is an address with a login. `resource_type` is that of a `ConfigRecord`.
 ///
-/// The salt and the keys of a [`ScramCredential`](crate::ScramCredential) are always secrets.
+/// The salt and the keys of a SCRAM credential are always secrets.
 ///
 /// ```
-/// use kraftlog_image::{ConfigResource, is_secret_config};
+/// use kraftlog_codecs::metadata::ConfigRecord;
+/// use kraftlog_codecs::secrets::is_secret_config;
 ///
-/// assert!(!is_secret_config(ConfigResource::BROKER, "log.retention.ms", "5"));
-/// assert!(is_secret_config(ConfigResource::BROKER, "remote.storage.pin", "1234"));
-/// assert!(is_secret_config(ConfigResource::TOPIC, "mirror", "https://me:word@host"));
+/// assert!(!is_secret_config(ConfigRecord::BROKER, "log.retention.ms", "5"));
+/// assert!(is_secret_config(ConfigRecord::BROKER, "remote.storage.pin", "1234"));
+/// assert!(is_secret_config(ConfigRecord::TOPIC, "mirror", "https://me:word@host"));
 /// ```
 pub fn is_secret_config(resource_type: i8, name: &str, value: &str) -> bool {
     let has_login = value.rsplit_once('@').is_some_and(|(start, _)| start.contains("://"));
-    let name = name.to_lowercase();
+    // A dump asks for each config record, so the usual name needs no allocation.
+    let is_lower_case = name.bytes().all(|byte| byte.is_ascii() && !byte.is_ascii_uppercase());
+    let name = if is_lower_case { Cow::Borrowed(name) } else { Cow::Owned(name.to_lowercase()) };
 
     has_login
         || name.ends_with("key")
         || SECRET_PARTS.iter().any(|part| name.contains(part))
-        || (resource_type == ConfigResource::BROKER && !is_of_kafka(&name))
+        || (resource_type == BROKER && !is_of_kafka(&name))
+}
+
+/// The value of a config, or [`REDACTED`] if [`is_secret_config`] says so.
+pub fn redact_config<'v>(resource_type: i8, name: &str, value: &'v str) -> &'v str {
+    if is_secret_config(resource_type, name, value) { REDACTED } else { value }
 }
 
 /// For the name of a broker config.
@@ -47,22 +80,4 @@ fn is_of_kafka(name: &str) -> bool {
 
     has(BROKER_NAMES, Some(own_name))
         || (has(BROKER_WORDS, own_name.split('.').next()) && has(BROKER_ENDINGS, name.rsplit('.').next()))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn of_kafkas_dynamic_broker_configs_only_the_passwords_are_secrets() {
-        let is_secret = |name: &str| is_secret_config(ConfigResource::BROKER, name, "");
-        let lines = include_str!("dynamic-broker-configs.txt").lines().filter(|line| !line.starts_with('#'));
-
-        for (name, kind) in lines.map(|line| line.split_once(' ').unwrap_or((line, ""))) {
-            for name in [name, &format!("listener.name.internal.{name}")] {
-                assert_eq!(is_secret(name), kind == "password", "{name}");
-            }
-        }
-        assert!(is_secret("config.providers.vault.param.pin"));
-    }
 }
