@@ -7,6 +7,14 @@ use std::path::Path;
 /// The mode of a new file that needs no special protection. The umask decides who may use it, as with Kafka.
 pub const FILE_MODE: u32 = 0o666;
 
+/// The mode of a new file that can hold records, and so secrets. The umask decides about the group, which Kafka's user may share with ours.
+pub const RECORDS_MODE: u32 = 0o660;
+
+/// The same for a snapshot, which is read-only from its creation on. Only the handle that has created it can write it.
+pub const SNAPSHOT_MODE: u32 = 0o440;
+/// The bits of a mode for those users who are neither the owner nor in the group.
+pub const OTHERS: u32 = 0o007;
+
 /// What a program does with a path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]

@@ -8,7 +8,7 @@ use crate::directory::{SMALL_FILE_BYTES_MAX, io_failed};
 use crate::error::ObserveError;
 use bytes::BytesMut;
 use kraftlog_core::codecs::names::{self, META_PROPERTIES, METADATA_PARTITION_DIR, QUORUM_STATE};
-use kraftlog_core::io::access::FILE_MODE;
+use kraftlog_core::io::access::{FILE_MODE, RECORDS_MODE, SNAPSHOT_MODE};
 use kraftlog_core::io::{Disk, EntryKind, IoError, IoErrorKind, OpenHow, atomic, disk};
 use kraftlog_core::{EpochEnd, ErrorKind, Isolation, MetadataLog, Offset, ReadError};
 use kraftlog_tools::restore::OBSERVER_MARKER;
@@ -20,8 +20,6 @@ const STATES_MAX: usize = 3;
 const CHUNK_BYTES: usize = 1 << 20;
 /// A new segment begins after this size.
 const SEGMENT_BYTES: u64 = 1 << 30;
-/// Only its owner reads a snapshot, as in a log.
-const SNAPSHOT_MODE: u32 = 0o400;
 
 pub(crate) struct Saved {
     pub(crate) path: PathBuf,
@@ -130,7 +128,7 @@ async fn write_segment(
     to: &Path,
 ) -> Result<Offset, ObserveError> {
     let path = to.join(names::segment_name(base.0));
-    let file = disk.open(&path, OpenHow::CreateNew { mode: FILE_MODE }).await.map_err(io_failed)?;
+    let file = disk.open(&path, OpenHow::CreateNew { mode: RECORDS_MODE }).await.map_err(io_failed)?;
     let (mut next, mut position) = (base, 0);
     while next < log.durable_end() && position < SEGMENT_BYTES {
         let read = log.read(next, Isolation::Uncommitted, CHUNK_BYTES).await.map_err(|cause| {

@@ -13,7 +13,7 @@ use crate::contents::observed::Observed;
 use crate::contents::segment::{Segment, encode_time_index};
 use crate::files::batch_start::shorten_segment;
 use crate::files::foreign_change::{ForeignChange, LastBytes, Look};
-use crate::files::steps::{FILE_MODE, SECTOR_BYTES, check_len_max};
+use crate::files::steps::{FILE_MODE, RECORDS_MODE, SECTOR_BYTES, check_len_max};
 use crate::values::config::{LogConfig, Preallocation};
 use crate::values::error::{fences, reason};
 use crate::values::ids::Offset;
@@ -112,8 +112,10 @@ impl ActiveSegment {
     ) -> Result<ActiveSegment, IoError> {
         // An existing file with this name has nothing of the log, which ends here: it was left by an earlier roll that
         // found no space.
-        let how = OpenHow::CreateOrTruncate { mode: FILE_MODE };
+        let how = OpenHow::CreateOrTruncate { mode: RECORDS_MODE };
         let file = disk.open(&part_dir.join(names::segment_name(base.0)), how).await?;
+
+        let how = OpenHow::CreateOrTruncate { mode: FILE_MODE };
         let index_file = disk.open(&part_dir.join(names::offset_index_name(base.0)), how).await?;
         let time_index_file = disk.open(&part_dir.join(names::time_index_name(base.0)), how).await?;
         Ok(ActiveSegment {

@@ -2,17 +2,25 @@
 
 use crate::values::ids::Offset;
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
-use kraftlog_codecs::{names, properties};
+use kraftlog_codecs::names::{self, Name};
+use kraftlog_codecs::properties;
 use kraftlog_io::disk::remove_if_exists;
 use kraftlog_io::{Disk, File, IoError, IoErrorKind, Op, Rt, atomic, together};
 use std::path::Path;
 
 pub(crate) use kraftlog_io::access::FILE_MODE;
+pub use kraftlog_io::access::{RECORDS_MODE, SNAPSHOT_MODE};
 
-/// The mode of a file with secrets that is still written, such as an incomplete snapshot.
-pub const PRIVATE_MODE: u32 = 0o600;
-/// The mode of a complete snapshot, as in Kafka.
-pub const SNAPSHOT_MODE: u32 = 0o400;
+/// The mode, before the umask, of a new file with this name in a log directory or in a partition.
+pub fn mode_of(path: &Path) -> u32 {
+    let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
+    match Name::parse(name) {
+        Name::Checkpoint { .. } => SNAPSHOT_MODE,
+        Name::Segment(_) => RECORDS_MODE,
+        _ if name == names::BOOTSTRAP_CHECKPOINT => RECORDS_MODE,
+        _ => FILE_MODE,
+    }
+}
 
 /// Wall clock in milliseconds, as in batches and `meta.properties`.
 pub fn now_ms(rt: &dyn Rt) -> i64 {

@@ -10,7 +10,7 @@ use super::checkpoint::{CheckpointTimes, legacy_checkpoint, zero_checkpoint};
 use super::error::FormatError;
 use super::plan::{DirKind, FormatPlan, PlannedDir};
 use super::request::Layout;
-use crate::files::steps::{FILE_MODE, PRIVATE_MODE, SNAPSHOT_MODE, now_ms};
+use crate::files::steps::{SNAPSHOT_MODE, mode_of, now_ms};
 use crate::node::{FORMAT_MARKER, check_distinct};
 use crate::recover::decide::vanished_log::LOG_MARKER;
 use bytes::Bytes;
@@ -213,7 +213,7 @@ impl<W: FnMut(FormatEvent<'_>)> Writer<'_, W> {
         if self.disk.stat(path).await?.is_none() {
             self.files.push(path.to_path_buf());
         }
-        replace(self.disk, path, bytes, FILE_MODE).await
+        replace(self.disk, path, bytes, mode_of(path)).await
     }
 
     /// Creates a directory and its missing parents durably.
@@ -240,16 +240,15 @@ impl<W: FnMut(FormatEvent<'_>)> Writer<'_, W> {
     }
 }
 
-/// Writes a zero checkpoint with the steps of every snapshot: part file, sync, read-only, rename, directory
+/// Writes a zero checkpoint with the steps of every snapshot: part file, sync, rename, directory
 /// sync. It replaces an existing one.
 async fn write_snapshot(disk: &dyn Disk, dir: &Path, bytes: Vec<u8>) -> Result<(), IoError> {
     // The name has no random number, so this format removes what a killed one has left. It may contain SCRAM keys.
     let part = dir.join(names::checkpoint_part_name(0, 0, 0));
     remove_if_exists(disk, &part).await?;
     let written = async {
-        let file = disk.open(&part, OpenHow::CreateNew { mode: PRIVATE_MODE }).await?;
+        let file = disk.open(&part, OpenHow::CreateNew { mode: SNAPSHOT_MODE }).await?;
         file.write_at(0, vec![Bytes::from(bytes)]).await?;
-        file.set_mode(SNAPSHOT_MODE).await?;
         file.sync_all().await
     };
     let published = match written.await {

@@ -15,7 +15,7 @@ use crate::contents::log::Contents;
 use crate::files::snapshot::complete::SnapshotSummary;
 use crate::files::snapshot::inspect::inspect;
 use crate::files::snapshot::publish::{Prepared, prepare, publish};
-use crate::files::steps::PRIVATE_MODE;
+use crate::files::steps::SNAPSHOT_MODE;
 use crate::lane::cleaning_lane::start_cleaning_if_needed;
 use crate::lane::pace::{PIECE_BYTES_MAX, Pace};
 use crate::lane::shared::ops::{InstallOp, LogOp, VerifiedSnapshot};
@@ -125,7 +125,7 @@ impl BulkLane {
         let random = self.shared.rt.random() >> 1;
         let name = names::checkpoint_part_name(id.end_offset.0, id.epoch.0, random);
         let path = self.shared.part_dir.join(name);
-        let how = OpenHow::CreateNew { mode: PRIVATE_MODE };
+        let how = OpenHow::CreateNew { mode: SNAPSHOT_MODE };
         let file = self.disk.open(&path, how).await.map_err(|cause| self.failed(cause))?;
         let part = Part { id, path, file, len: 0, dirty: 0, failed: None, removed: false, span };
         self.parts.insert(writer, part);

@@ -174,7 +174,13 @@ fn assert_same_files(name: &str, ours: &Place, theirs: &Path) {
     for (file, (path, bytes)) in files.iter().zip(&all) {
         assert_eq!(bytes, &std::fs::read(theirs.join(file)).unwrap(), "{name}: {}", file.display());
         let is_zero_checkpoint = file.ends_with(checkpoint_of(Path::new("")).file_name().unwrap());
-        let mode = if is_zero_checkpoint { 0o400 } else { 0o644 };
+        let mode = if is_zero_checkpoint {
+            0o440
+        } else if file.ends_with("bootstrap.checkpoint") {
+            0o640
+        } else {
+            0o644
+        };
         // The simulated disk has no modes.
         assert_eq!(place_mode(ours, path, mode), mode, "{name}: {}", file.display());
     }

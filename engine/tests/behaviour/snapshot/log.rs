@@ -45,7 +45,7 @@ on_every_backend! {
         assert_eq!(checkpoint_names(place), [FILE_8_1]);
         let path = place.part().join(FILE_8_1);
         assert_eq!(place.len(&path), frozen.bytes);
-        assert!(place.mode(&path).is_none_or(|mode| mode == 0o400), "{:?}", place.mode(&path));
+        assert!(place.mode(&path).is_none_or(|mode| mode & !0o040 == 0o400), "{:?}", place.mode(&path));
         assert_eq!(log.snapshots(), [(id(8, 1), frozen.bytes)]);
         log.close_blocking().unwrap();
 

@@ -63,7 +63,7 @@ on_every_backend! {
         assert!(written[1..].iter().all(|step| step == pieces || step == outs), "{written:?}");
         assert!(written.iter().filter(|step| *step == outs).count() >= 3, "{written:?}");
         let rename = format!("rename part to {NAME}");
-        let publish = ["read part", "fsync part", "mode 400 part", &rename, "sync the directory"];
+        let publish = ["read part", "fsync part", &rename, "sync the directory"];
         assert_eq!(steps, publish);
     }
 

@@ -19,19 +19,16 @@ use super::error::RepairError;
 use super::journal::{Journal, NodeFiles, Step};
 use super::lock::lock_unchanged;
 use super::store::{FileKinds, JOURNAL, Store, existing_dir, remove_folder};
-use super::transfer::{Access, Fingerprint, Transfer};
+use super::transfer::{Access, Fingerprint, PRIVATE_MODE, Transfer};
 use super::view::{Edit, Pieces, View};
 use crate::offline::NodeReport;
 use crate::offline::progress::{Progress, Task};
 use kraftlog_codecs::names::Name;
-use kraftlog_core::internal::{BLOCK_BYTES, PRIVATE_MODE};
-use kraftlog_io::access::Ownership;
+use kraftlog_core::internal::{BLOCK_BYTES, mode_of};
+use kraftlog_io::access::{FILE_MODE, OTHERS, Ownership};
 use kraftlog_io::{Disk, IoError, OpenHow, Rt, disk};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-
-/// The mode in the journal if there is no old file that has one.
-const USUAL_MODE: u32 = 0o644;
 
 pub(super) struct Writes {
     store: Store,
@@ -131,11 +128,7 @@ impl Writes {
                 file.set_len(after.len).await?;
                 file.sync_all().await
             }
-            Some((content, after)) => {
-                let is_exact = step.before.is_some() || is_snapshot(&step.path);
-                let access = if is_exact { Access::Exact(step.owner) } else { Access::ByUmask(step.owner) };
-                transfer.replace(&step.path, content, after, access).await
-            }
+            Some((content, after)) => transfer.replace(&step.path, content, after, new_access(step)).await,
         }
     }
 
@@ -186,21 +179,27 @@ async fn step(transfer: Transfer<'_>, path: &Path, new: Option<&Pieces>) -> Resu
     };
     let owner = match before {
         Some(_) => owner_of(disk, path, None).await?,
-        None => {
-            owner_of(
-                disk,
-                &disk::parent(path),
-                Some(if is_snapshot(path) { PRIVATE_MODE } else { USUAL_MODE }),
-            )
-            .await?
-        }
+        None => owner_of(disk, &disk::parent(path), Some(mode_of(path))).await?,
     };
     Ok((before != after).then(|| Step { path: path.to_path_buf(), before, after, kept, owner }))
 }
 
+/// A file that is replaced keeps its mode, except that other users may not read new records.
+fn new_access(step: &Step) -> Access {
+    if step.before.is_none() {
+        return Access::ByUmask(step.owner);
+    }
+
+    let mut owner = step.owner;
+    if mode_of(&step.path) & OTHERS == 0 {
+        owner.mode &= !OTHERS;
+    }
+    Access::Exact(owner)
+}
+
 /// The owner of `path`, with its mode or this one.
 async fn owner_of(disk: &dyn Disk, path: &Path, mode: Option<u32>) -> Result<Ownership, IoError> {
-    let mut owner = disk.ownership(path).await?.unwrap_or(Ownership::new((0, 0), USUAL_MODE));
+    let mut owner = disk.ownership(path).await?.unwrap_or(Ownership::new((0, 0), FILE_MODE));
     owner.mode = mode.unwrap_or(owner.mode);
     Ok(owner)
 }

@@ -4,8 +4,8 @@ use super::error::RepairError;
 use super::view::Pieces;
 use crate::offline::progress::{OnProgress, Progress};
 use bytes::BytesMut;
-use kraftlog_core::internal::{BLOCK_BYTES, PRIVATE_MODE, file_changed_error, len_before_zeros};
-use kraftlog_io::access::{FILE_MODE, Ownership};
+use kraftlog_core::internal::{BLOCK_BYTES, file_changed_error, len_before_zeros};
+use kraftlog_io::access::Ownership;
 use kraftlog_io::disk::remove_if_exists;
 use kraftlog_io::{Disk, File, IoError, OpenHow, atomic, disk};
 use std::hash::Hasher;
@@ -15,13 +15,15 @@ use twox_hash::XxHash64;
 pub(super) const CHUNK_BYTES: usize = 1 << 20;
 /// The new content of a file, until it is complete. Kafka ignores this name.
 pub(super) const TEMPORARY: &str = "kraftlog.repair.tmp";
+/// The mode of the old bytes and of the journal, and of a file until it has its owner.
+pub(super) const PRIVATE_MODE: u32 = 0o600;
 
 /// The owner and the mode of a file that is written.
 #[derive(Clone, Copy)]
 pub(super) enum Access {
-    /// For a file that existed before, and for secrets: snapshots and old bytes.
+    /// For a file that existed before, and for old bytes.
     Exact(Ownership),
-    /// Only user and group count. The umask decides the mode.
+    /// The umask is applied to the mode.
     ByUmask(Ownership),
 }
 
@@ -71,7 +73,7 @@ impl Transfer<'_> {
     ) -> Result<(), IoError> {
         let (owner, mode) = match access {
             Access::Exact(owner) => (owner, PRIVATE_MODE),
-            Access::ByUmask(owner) => (owner, FILE_MODE),
+            Access::ByUmask(owner) => (owner, owner.mode),
         };
         let file = self.disk.open(path, OpenHow::CreateNew { mode }).await?;
 

@@ -13,13 +13,13 @@ use super::journal::{Journal, NodeFiles, Step, node_files};
 use super::lock::lock_unchanged;
 use super::plan_id;
 use super::store::{FileKinds, Folders, JOURNAL, JOURNAL_BYTES_MAX, Store, remove_folder};
-use super::transfer::{Access, CHUNK_BYTES, Transfer};
+use super::transfer::{Access, CHUNK_BYTES, PRIVATE_MODE, Transfer};
 use super::view::{Pieces, View};
 use crate::offline::place::{Place, Target};
 use crate::offline::progress::{Progress, Task};
 use crate::plan_id::PlanId;
 use bytes::BytesMut;
-use kraftlog_core::internal::{PRIVATE_MODE, small_file};
+use kraftlog_core::internal::small_file;
 use kraftlog_io::{Disk, IoError, IoErrorKind, OpenHow, Rt};
 use std::path::{Path, PathBuf};
 

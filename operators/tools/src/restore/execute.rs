@@ -34,9 +34,8 @@ use kraftlog_codecs::metadata::{AbortTransactionRecord, MetadataRecord, Producer
 use kraftlog_codecs::names;
 use kraftlog_codecs::quorum::{QuorumState, VersionData};
 use kraftlog_core::bootstrap::WRITE_RECORDS_MAX;
-use kraftlog_core::internal::{SNAPSHOT_MODE, now_ms, write_meta_properties};
+use kraftlog_core::internal::{RECORDS_MODE, SNAPSHOT_MODE, now_ms, write_meta_properties};
 use kraftlog_core::{MetadataDir, MetadataLog, Offset, SnapshotId, VoterSet};
-use kraftlog_io::access::FILE_MODE;
 use kraftlog_io::atomic::{create_dir_all_durably, remove_durably};
 use kraftlog_io::disk::remove_tree;
 use kraftlog_io::{BackendReport, Disk, IoError, OpenHow, Rt};
@@ -274,7 +273,7 @@ async fn copy_files(
     };
     for run in &copy.chain.runs {
         let name = names::segment_name(run.segment.0);
-        copy_file(disk, &run.path, run.bytes.clone(), &to.join(name), FILE_MODE, &mut progress).await?;
+        copy_file(disk, &run.path, run.bytes.clone(), &to.join(name), RECORDS_MODE, &mut progress).await?;
     }
     if let (Some((id, path)), Some(snapshot)) = (&copy.chain.snapshot, copy.snapshot()) {
         let name = names::checkpoint_name(id.end_offset.0, id.epoch.0);
@@ -282,7 +281,7 @@ async fn copy_files(
         if copy.chain.runs.is_empty() {
             // The log continues at the end of the snapshot.
             let name = names::segment_name(id.end_offset.0);
-            disk.open(&to.join(name), OpenHow::CreateNew { mode: FILE_MODE }).await?;
+            disk.open(&to.join(name), OpenHow::CreateNew { mode: RECORDS_MODE }).await?;
         }
     }
     Ok(disk.sync_dir(to).await?)

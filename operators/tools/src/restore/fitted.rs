@@ -31,7 +31,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 /// An operator runs the script, so no umask lets others change it.
-const SCRIPT_MODE: u32 = 0o644;
+const SCRIPT_MODE: u32 = 0o640;
 
 #[derive(Debug)]
 pub(super) struct Fitted {

@@ -14,11 +14,10 @@ use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::names;
 use kraftlog_core::format::{FormatRequest, QuorumArgument};
-use kraftlog_core::internal::{PRIVATE_MODE, SNAPSHOT_MODE, first_records, records_of_leader};
+use kraftlog_core::internal::{RECORDS_MODE, SNAPSHOT_MODE, first_records, records_of_leader};
 use kraftlog_core::snapshot::{Head, SnapshotEncoder};
 use kraftlog_core::{Endpoint, Epoch, NodeId, Offset, SnapshotId};
 use kraftlog_image::{Image, Listener, Replayer};
-use kraftlog_io::access::FILE_MODE;
 use kraftlog_io::{Disk, OpenHow};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -123,7 +122,7 @@ pub(super) async fn write(
         kraft_version: 0,
         voters: None,
     };
-    disk.open(&to.join(names::segment_name(copy.end.0)), OpenHow::CreateNew { mode: FILE_MODE }).await?;
+    disk.open(&to.join(names::segment_name(copy.end.0)), OpenHow::CreateNew { mode: RECORDS_MODE }).await?;
     write_snapshot(disk, SnapshotId { end_offset: copy.end, epoch: copy.last_epoch }, &head, image, to).await
 }
 
@@ -151,11 +150,10 @@ pub(super) async fn write_snapshot(
     let file = disk
         .open(
             &to.join(names::checkpoint_name(id.end_offset.0, id.epoch.0)),
-            OpenHow::CreateNew { mode: PRIVATE_MODE },
+            OpenHow::CreateNew { mode: SNAPSHOT_MODE },
         )
         .await?;
     file.write_at(0, vec![bytes.into()]).await?;
-    file.set_mode(SNAPSHOT_MODE).await?;
     file.sync_all().await?;
     Ok(disk.sync_dir(to).await?)
 }

@@ -2,7 +2,7 @@
 
 use super::error::RestoreError;
 use bytes::BytesMut;
-use kraftlog_core::internal::{PRIVATE_MODE, RESTORE_MARKS, SNAPSHOT_MODE};
+use kraftlog_core::internal::RESTORE_MARKS;
 use kraftlog_io::{Disk, EntryKind, File, IoError, OpenHow};
 use std::ops::Range;
 use std::path::Path;
@@ -20,13 +20,8 @@ pub(super) async fn copy_file(
     progress: &mut impl FnMut(u64),
 ) -> Result<(), IoError> {
     let source = disk.open(from, OpenHow::Read).await?;
-    let is_snapshot = mode == SNAPSHOT_MODE;
-    let file =
-        disk.open(to, OpenHow::CreateNew { mode: if is_snapshot { PRIVATE_MODE } else { mode } }).await?;
+    let file = disk.open(to, OpenHow::CreateNew { mode }).await?;
     copy_into(&*source, bytes, &*file, 0, progress).await?;
-    if is_snapshot {
-        file.set_mode(mode).await?;
-    }
     file.sync_all().await
 }
 

@@ -4,14 +4,13 @@
 //! its name. They are separate because another lane can do the second step: a snapshot from the leader
 //! replaces the log, so the log lane has to publish it between two groups of appends.
 //!
-//! Order: read the file again and verify it; fsync; set it read-only; check the id; rename;
+//! Order: read the file again and verify it; fsync; check the id; rename;
 //! fsync the directory. A crash leaves a `.part` file, which the next open removes, or the complete snapshot.
 
 use crate::contents::catalog::checkpoint_path;
 use crate::files::snapshot::batches::verify_records;
 use crate::files::snapshot::complete::SnapshotSummary;
 use crate::files::snapshot::inspect::verify;
-use crate::files::steps::SNAPSHOT_MODE;
 use crate::values::ids::SnapshotId;
 use crate::values::snapshot::fault::SnapshotFault;
 use kraftlog_io::{Disk, File, IoError, OpenHow};
@@ -41,8 +40,8 @@ impl Prepared {
     }
 }
 
-/// Verifies the `.part` file of snapshot `id`, which has `len` bytes, makes it durable, and sets it
-/// read-only. With `check_records`, this build must be able to read every record, too.
+/// Verifies the `.part` file of snapshot `id`, which has `len` bytes, and makes it durable.
+/// With `check_records`, this build must be able to read every record, too.
 ///
 /// # Errors
 /// Those of the disk; inside, what is wrong with the file.
@@ -58,7 +57,6 @@ pub(crate) async fn prepare(
         Err(fault) => return Ok(Err(fault)),
     };
     file.sync_all().await?;
-    file.set_mode(SNAPSHOT_MODE).await?;
     Ok(Ok(Prepared { id, part: file.path().to_path_buf(), summary }))
 }
 

@@ -4,7 +4,7 @@
 //! beginning is kept, because the damage is there. A copy is durable before its bytes are removed from
 //! the log. The names do not end in a suffix that Kafka acts on, and Kafka ignores the folder.
 
-use crate::files::steps::FILE_MODE;
+use crate::files::steps::RECORDS_MODE;
 use crate::values::ids::Offset;
 use crate::values::outcome::open_report::TornTail;
 use bytes::{Bytes, BytesMut};
@@ -75,7 +75,7 @@ pub(super) async fn write_held(
         let path = dir.join(name);
         let written = async {
             atomic::create_dir_durably(disk, &dir).await?;
-            atomic::replace(disk, &path, &bytes, FILE_MODE).await
+            atomic::replace(disk, &path, &bytes, RECORDS_MODE).await
         };
         match written.await {
             Err(cause) if cause.kind() == IoErrorKind::NoSpace => break,
@@ -118,7 +118,7 @@ pub(super) async fn keep(
 
         let path = dir.join(end.copy_name(now_ms));
         let file = disk.open(end.path, OpenHow::Read).await?;
-        let copy_file = disk.open(&path, OpenHow::CreateOrTruncate { mode: FILE_MODE }).await?;
+        let copy_file = disk.open(&path, OpenHow::CreateOrTruncate { mode: RECORDS_MODE }).await?;
         let copied = copy(&*file, end.bytes.start, &*copy_file, len).await;
         if let Err(error) = copied {
             // An incomplete copy only takes space.

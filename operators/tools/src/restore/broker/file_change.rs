@@ -3,7 +3,7 @@
 use crate::restore::transfer::copy_into;
 use kraftlog_codecs::names::{self, Name, SegmentFile};
 use kraftlog_codecs::producer_snapshot;
-use kraftlog_io::access::FILE_MODE;
+use kraftlog_core::internal::mode_of;
 use kraftlog_io::disk::remove_if_exists;
 use kraftlog_io::{Disk, IoError, OpenHow, atomic};
 use serde::{Deserialize, Serialize};
@@ -102,10 +102,10 @@ impl FileChange {
                 file.sync_all().await
             }
             FileChange::Add { existed: true, .. } if is_undo => {
-                atomic::replace(disk, &path, &[], FILE_MODE).await
+                atomic::replace(disk, &path, &[], mode_of(&path)).await
             }
             FileChange::Epochs { before: Some(ref bytes), .. } if is_undo => {
-                atomic::replace(disk, &path, bytes, FILE_MODE).await
+                atomic::replace(disk, &path, bytes, mode_of(&path)).await
             }
             FileChange::EmptySnapshot { .. } | FileChange::Add { .. } | FileChange::Epochs { .. }
                 if is_undo =>
@@ -113,11 +113,11 @@ impl FileChange {
                 remove(disk, replica, &self.file_name()).await
             }
             FileChange::EmptySnapshot { .. } => {
-                atomic::replace(disk, &path, &producer_snapshot::EMPTY, FILE_MODE).await
+                atomic::replace(disk, &path, &producer_snapshot::EMPTY, mode_of(&path)).await
             }
-            FileChange::Add { ref bytes, .. } => atomic::replace(disk, &path, bytes, FILE_MODE).await,
+            FileChange::Add { ref bytes, .. } => atomic::replace(disk, &path, bytes, mode_of(&path)).await,
             FileChange::Epochs { ref after, .. } => {
-                atomic::replace(disk, &path, after.as_bytes(), FILE_MODE).await
+                atomic::replace(disk, &path, after.as_bytes(), mode_of(&path)).await
             }
         }
     }
@@ -164,7 +164,7 @@ impl Rewrite {
         let path = replica.join(&self.name);
         let Some(end) = &self.end else { return remove(disk, replica, &self.name).await };
         if self.kept_bytes == 0 {
-            return atomic::replace(disk, &path, end, FILE_MODE).await;
+            return atomic::replace(disk, &path, end, mode_of(&path)).await;
         }
 
         let file = disk.open(&path, OpenHow::Write).await?;
@@ -183,7 +183,7 @@ impl Rewrite {
         let copy =
             if self.is_saved { Some(disk.open(&saved.join(&self.name), OpenHow::Read).await?) } else { None };
         if self.kept_bytes == 0 {
-            atomic::replace(disk, &path, &[], FILE_MODE).await?;
+            atomic::replace(disk, &path, &[], mode_of(&path)).await?;
         }
 
         let file = disk.open(&path, OpenHow::Write).await?;

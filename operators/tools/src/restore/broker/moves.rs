@@ -34,7 +34,7 @@ use super::kept::{Kept, old_log};
 use super::{closing, directory_id};
 use crate::offline::judge::kafka_files::read_offsets;
 use crate::offline::survey::{head, tail};
-use kraftlog_core::internal::{JOIN_JOURNAL, LOG_MARKER, META_PROPERTIES_BYTES_MAX};
+use kraftlog_core::internal::{JOIN_JOURNAL, LOG_MARKER, META_PROPERTIES_BYTES_MAX, mode_of};
 use kraftlog_core::node::{JOINING_IDENTITY, NodeConfig};
 use kraftlog_io::access::FILE_MODE;
 use kraftlog_io::disk::{list_through_links, remove_if_exists, remove_tree};
@@ -274,7 +274,7 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
                 bytes += more;
                 (self.on_event)(RestoreEvent::Copied { bytes, total });
             };
-            copy_file(disk, &from, part, &folder.join(name), FILE_MODE, &mut progress).await?;
+            copy_file(disk, &from, part, &folder.join(name), mode_of(&from), &mut progress).await?;
             disk.sync_dir(&folder).await?;
         }
         for (.., kept) in self.dirs_with_tasks() {
