@@ -1,7 +1,7 @@
 //! What this process, or another user, may do with a file of this machine. Nothing is opened.
 
 use rustix::fs::Access;
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::Path;
 
 /// The mode of a new file that needs no special protection. The umask decides who may use it, as with Kafka.
@@ -90,6 +90,15 @@ impl Ownership {
             changed => changed,
         }
     }
+}
+
+/// Takes all permissions from [other users](OTHERS). The other bits stay, also set-group-id. Links are followed.
+pub(crate) fn exclude_others(path: &Path) -> std::io::Result<()> {
+    let mode = path.metadata()?.mode();
+    if mode & OTHERS == 0 {
+        return Ok(());
+    }
+    std::fs::set_permissions(path, PermissionsExt::from_mode(mode & !OTHERS))
 }
 
 /// Returns true if this process runs as root, for which [`Need::check`] says little.

@@ -127,6 +127,12 @@ pub trait Disk: Send + Sync {
         Box::pin(async { Ok(()) })
     }
 
+    /// Takes all permissions for `path` from those users who are neither its owner nor in its group. Links are followed. This is not
+    /// durable. The default does nothing.
+    fn exclude_others<'a>(&'a self, _path: &'a Path) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async { Ok(()) })
+    }
+
     /// The process that has locked a directory. The default asks this machine, as [`DirLock::probe`] does. A disk that shows a directory
     /// under another path than this machine must answer itself.
     ///

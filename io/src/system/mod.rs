@@ -15,7 +15,7 @@ mod write;
 
 pub(crate) use route::Route;
 
-use crate::access::Ownership;
+use crate::access::{Ownership, exclude_others};
 use crate::disk::{BoxFuture, Disk, Entry, File, OpenHow};
 use crate::error::{IoError, Op, Result};
 use crate::lock::DirId;
@@ -80,6 +80,12 @@ impl Disk for SystemDisk {
 
     fn set_owner<'a>(&'a self, path: &'a Path, owner: Ownership) -> BoxFuture<'a, Result<()>> {
         Box::pin(blocking(move || owner.give(path).map_err(|cause| IoError::new(Op::SetMode, path, cause))))
+    }
+
+    fn exclude_others<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<()>> {
+        Box::pin(blocking(move || {
+            exclude_others(path).map_err(|cause| IoError::new(Op::SetMode, path, cause))
+        }))
     }
 
     fn create_dir<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<()>> {

@@ -1,6 +1,8 @@
 //! What the code that writes files has in common.
 
+use crate::values::error::reason;
 use crate::values::ids::Offset;
+use crate::values::target::target;
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::names::{self, Name};
 use kraftlog_codecs::properties;
@@ -19,6 +21,22 @@ pub fn mode_of(path: &Path) -> u32 {
         Name::Segment(_) => RECORDS_MODE,
         _ if name == names::BOOTSTRAP_CHECKPOINT => RECORDS_MODE,
         _ => FILE_MODE,
+    }
+}
+
+/// Keeps other users from a folder or a file with records, if it exists. A folder then also protects the files in it that Kafka or an earlier
+/// release has left readable for all, such as the active segment, and those that Kafka will create.
+///
+/// Only the owner or root can do this, and only on a file system with modes. Otherwise the node must still run.
+pub async fn protect_records(disk: &dyn Disk, path: &Path) {
+    match disk.exclude_others(path).await {
+        Err(cause) if cause.kind() != IoErrorKind::NotFound => tracing::warn!(
+            target: target!(),
+            %cause,
+            reason = reason(&cause),
+            "other users may be able to read secrets; as the owner of this path, run `chmod o=` on it"
+        ),
+        _ => {}
     }
 }
 

@@ -34,7 +34,7 @@ use kraftlog_codecs::metadata::{AbortTransactionRecord, MetadataRecord, Producer
 use kraftlog_codecs::names;
 use kraftlog_codecs::quorum::{QuorumState, VersionData};
 use kraftlog_core::bootstrap::WRITE_RECORDS_MAX;
-use kraftlog_core::internal::{RECORDS_MODE, SNAPSHOT_MODE, now_ms, write_meta_properties};
+use kraftlog_core::internal::{RECORDS_MODE, SNAPSHOT_MODE, now_ms, protect_records, write_meta_properties};
 use kraftlog_core::{MetadataDir, MetadataLog, Offset, SnapshotId, VoterSet};
 use kraftlog_io::atomic::{create_dir_all_durably, remove_durably};
 use kraftlog_io::disk::remove_tree;
@@ -108,6 +108,7 @@ impl RestorePlan {
         remove_stage(disk, &dirs).await?;
         let staged = dirs.stage.join(names::METADATA_PARTITION_DIR);
         create_dir_all_durably(disk, &staged).await?;
+        protect_records(disk, &dirs.part).await;
         on_event(RestoreEvent::Created(&created));
         if let Err(error) = self.stage(disk, rt, backend, &dirs, &mut on_event).await {
             // Frees the space. What is left is removed by the next restore.

@@ -43,7 +43,7 @@ impl Situation<'_> {
     pub(crate) fn set_log_aside(&self, id: &str, dir: &str) -> String {
         let folder = self.folder_of_old_log();
         format!(
-            "{} && (cd {dir} && OLD={folder} && mkdir $OLD && cp -p {META_PROPERTIES} $OLD \
+            "{} && (cd {dir} && OLD={folder} && mkdir $OLD && chmod o= $OLD && cp -p {META_PROPERTIES} $OLD \
              && find {METADATA_PARTITION_DIR}/ -maxdepth 1 ! -type d -exec mv -t $OLD {{}} + && ls $OLD | grep -qvx {META_PROPERTIES}) \
              || {{ echo The log of node {id} was not moved. >&2; false; }}",
             belongs_to(id, dir)

@@ -34,7 +34,7 @@ use super::kept::{Kept, old_log};
 use super::{closing, directory_id};
 use crate::offline::judge::kafka_files::read_offsets;
 use crate::offline::survey::{head, tail};
-use kraftlog_core::internal::{JOIN_JOURNAL, LOG_MARKER, META_PROPERTIES_BYTES_MAX, mode_of};
+use kraftlog_core::internal::{JOIN_JOURNAL, LOG_MARKER, META_PROPERTIES_BYTES_MAX, mode_of, protect_records};
 use kraftlog_core::node::{JOINING_IDENTITY, NodeConfig};
 use kraftlog_io::access::FILE_MODE;
 use kraftlog_io::disk::{list_through_links, remove_if_exists, remove_tree};
@@ -326,6 +326,7 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
             return Ok(());
         }
         create_dir_all_durably(self.disk, &old).await?;
+        protect_records(self.disk, &old).await;
 
         // An earlier attempt may have given the directory its new id since it has made this copy.
         let copy = old.join(names::META_PROPERTIES);
