@@ -10,7 +10,7 @@ use super::checkpoint::{CheckpointTimes, legacy_checkpoint, zero_checkpoint};
 use super::error::FormatError;
 use super::plan::{DirKind, FormatPlan, PlannedDir};
 use super::request::Layout;
-use crate::files::steps::{SNAPSHOT_MODE, mode_of, now_ms};
+use crate::files::steps::{SNAPSHOT_MODE, mode_of, now_ms, protect_records};
 use crate::node::{FORMAT_MARKER, check_distinct};
 use crate::recover::decide::vanished_log::LOG_MARKER;
 use bytes::Bytes;
@@ -189,6 +189,7 @@ impl<W: FnMut(FormatEvent<'_>)> Writer<'_, W> {
             };
             let bytes = zero_checkpoint(plan.kraft_version(), plan.voters(), records, times)?;
             self.make_dirs(&partition_dir).await?;
+            protect_records(disk, &partition_dir).await;
             if !has_zero {
                 self.files.push(zero.clone());
             }

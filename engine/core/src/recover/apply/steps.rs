@@ -16,7 +16,7 @@ use crate::contents::segment::Segment;
 use crate::contents::state::{STATE_FILE, State};
 use crate::files::active_segment::ActiveSegment;
 use crate::files::snapshot::publish::sync_copied;
-use crate::files::steps::{check_len_max, remove_segment};
+use crate::files::steps::{check_len_max, protect_records, remove_segment};
 use crate::recover::apply::cut_copies::{self, End, Held};
 use crate::recover::apply::derived_files::{IndexesWritten, SegmentKind};
 use crate::recover::apply::full_disk::{BLOCK_BYTES, needs_space};
@@ -50,6 +50,9 @@ pub(crate) struct Applied {
 impl Apply<'_> {
     /// Does everything that comes before the state file.
     pub(crate) async fn apply(&mut self, survey: &mut Survey) -> Result<Applied, OpenError> {
+        protect_records(self.disk, self.part_dir).await;
+        protect_records(self.disk, &self.part_dir.with_file_name(names::BOOTSTRAP_CHECKPOINT)).await;
+
         self.remove_temporary_files().await?;
         if let Some(at) = survey.truncate_at.take() {
             self.truncate(survey, at).await?;
