@@ -67,7 +67,10 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
             node: None,
             seed: self.directory.rt.random(),
         };
-        match self.directory.restart(&self.config).await? {
+        let restarted = self.directory.restart(&self.config).await?;
+        self.directory.on_disk(async |disk, dir| earlier::protect(disk, dir).await).await?;
+
+        match restarted {
             Restarted::Copy(node) => self.open(*node).await?,
             Restarted::New(node) => wishes.node = node,
         }

@@ -14,7 +14,6 @@ use kraftlog_image::Image;
 use kraftlog_replica::{Address, Notice, ObserveError, Status};
 use std::error::Error;
 use std::net::SocketAddr;
-use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::thread::ScopedJoinHandle;
 
@@ -112,9 +111,6 @@ impl<'a> Report<'a> {
 
     fn opened(&mut self, cluster_id: &str, node_id: NodeId, report: &OpenReport) {
         let dir = quote_path(&self.args.dir);
-        if self.args.dir.metadata().is_ok_and(|found| found.permissions().mode() & 0o001 != 0) {
-            self.warn(&format!("every user can read the credentials in the copy; run: chmod 700 {dir}"));
-        }
         if report.torn_tail.is_some() || report.lost_end.is_some() || !report.set_aside.is_empty() {
             self.warn(&report.to_string());
         }
