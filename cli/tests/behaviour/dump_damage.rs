@@ -19,7 +19,7 @@ fn write_log(place: &Place, bytes: &[u8]) -> PathBuf {
 /// Dumps the only file of a directory, and checks that this changes nothing.
 fn dump(args: &[&str], path: &Path) -> Ran {
     let before = fs::read(path).unwrap();
-    let ran = kraftlog().arg("dump").args(args).arg(path).output().unwrap().into();
+    let ran = kraftlog().args(["dump", "--show-secrets"]).args(args).arg(path).output().unwrap().into();
     assert_eq!(fs::read(path).unwrap(), before, "dump changed the file");
     let files = fs::read_dir(path.parent().unwrap()).unwrap().count();
     assert_eq!(files, 1, "dump created a file");

@@ -10,7 +10,7 @@ use std::path::Path;
 const KAFKAS_OWN: [&str; 2] = ["kraftReader", "canonical"];
 
 fn dump(args: &[&str], path: &Path) -> (i32, String, String) {
-    let ran: Ran = kraftlog().arg("dump").args(args).arg(path).output().unwrap().into();
+    let ran: Ran = kraftlog().args(["dump", "--show-secrets"]).args(args).arg(path).output().unwrap().into();
     (ran.code, ran.out, ran.err)
 }
 

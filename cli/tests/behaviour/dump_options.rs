@@ -29,8 +29,10 @@ fn each_option_prints_what_kafka_dump_log_prints() {
         let all = files(&place).join(",");
         for row in rows {
             let files = if row[2] == "*" { all.clone() } else { format!("{capture}/{}", row[2]) };
-            let ran =
-                place.run(&[vec!["dump", "--files", &files], row[1].split_whitespace().collect()].concat());
+            let ran = place.run(
+                &[vec!["dump", "--show-secrets", "--files", &files], row[1].split_whitespace().collect()]
+                    .concat(),
+            );
             let ours = format!("{} {} {:08x}", ran.code, ran.out.len(), crc32c(ran.out.as_bytes()));
             if ours != row[3] {
                 different.push(format!("{}, but we have {ours}", row.join(" ")));

@@ -68,7 +68,12 @@ fn secrets_are_printed_only_on_request() {
             assert_eq!((secrets(args), secrets(&[args, &["--show-secrets"]].concat())), (0, 7), "{args:?}");
         }
         for args in [&["dump", "rare"][..], &["dump", "rare", "--print-data-log"]] {
-            assert_eq!((secrets(args), secrets(&[args, &["--hide-secrets"]].concat())), (7, 0), "{args:?}");
+            let with = |option| secrets(&[args, &[option]].concat());
+            assert_eq!(
+                (secrets(args), with("--hide-secrets"), with("--show-secrets")),
+                (0, 0, 7),
+                "{args:?}"
+            );
         }
     }
 }

@@ -56,7 +56,7 @@ same_dump() { # DIR: compares our dump of every log and checkpoint in DIR/__clus
     local kafka_code our_code
     driver dump "${files[@]}" >"$1.kafka.jsonl" 2>"$1.kafka.err"
     kafka_code=$?
-    "$kraftlog" dump --output json "${files[@]}" >"$1.ours.jsonl" 2>"$1.ours.err"
+    "$kraftlog" dump --show-secrets --output json "${files[@]}" >"$1.ours.jsonl" 2>"$1.ours.err"
     our_code=$?
     where=$1.ours.jsonl
     lines=$(driver same-lines "$1.kafka.jsonl" "$1.ours.jsonl") || { why="dump: $lines $(tail -1 "$1.ours.err")"; return 1; }

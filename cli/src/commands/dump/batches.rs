@@ -8,6 +8,7 @@ use super::printer::Printer;
 use super::source::{Source, Step};
 use super::{json, text};
 use crate::base::exit::{Failure, io_failure};
+use crate::base::secrets::Secrets;
 use indicatif::ProgressBar;
 use kraftlog_codecs::batch::{Batch, BatchHeader, GeneralRecord};
 use kraftlog_codecs::compress::{Compression, decompress};
@@ -269,12 +270,13 @@ impl Batches<'_, '_> {
         }
 
         let mut content = self.content(header, general);
-        if self.printer.options.hide_secrets {
-            content.hide_secrets();
+        let secrets = self.printer.options.secrets;
+        if secrets == Secrets::Hidden {
+            self.printer.has_hidden |= content.hide_secrets();
         }
 
         if self.printer.options.json {
-            json::record(&mut self.printer.out, header, general, &content);
+            json::record(&mut self.printer.out, header, general, &content, secrets);
         } else if self.printer.options.payload_only {
             text::payload_only(&mut self.printer.out, &general.record, &content);
         } else {

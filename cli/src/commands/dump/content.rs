@@ -1,6 +1,5 @@
 //! Decodes the value of a record.
 
-use crate::base::secrets::Secrets;
 use kraftlog_codecs::batch::{BatchHeader, Record};
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::error::DecodeError;
@@ -36,28 +35,32 @@ impl<'a> Content<'a> {
         }
     }
 
-    /// Removes secrets, and values that are not understood and so may contain one.
-    pub(super) fn hide_secrets(&mut self) {
+    /// Removes secrets, and values that are not understood and so may contain one. Returns true if there were any. Unknown tagged
+    /// fields stay, because only JSON shows them.
+    #[inline]
+    pub(super) fn hide_secrets(&mut self) -> bool {
         match self {
             Content::Metadata(framed) => match &mut framed.record {
                 MetadataRecord::Config(config) => {
-                    config.value = config
-                        .value
-                        .map(|value| Secrets::Hidden.config(config.resource_type, config.name, value));
-                    config.unknown_tags = Default::default();
+                    let shown = config.redacted_value();
+                    return std::mem::replace(&mut config.value, shown) != shown;
                 }
                 MetadataRecord::UserScramCredential(user) => {
                     user.salt = &[];
                     user.stored_key = &[];
                     user.server_key = &[];
-                    user.unknown_tags = Default::default();
                 }
                 MetadataRecord::Unknown(unknown) => unknown.body = &[],
-                _ => {}
+                _ => return false,
             },
+            Content::Control(ControlRecord::Unknown { key, value, .. }) => {
+                *key = &[];
+                *value = &[];
+            }
             Content::Bad(_, value) => *value = &[],
             Content::Text => *self = Content::NotShown,
-            Content::Control(_) | Content::NotShown => {}
+            Content::Control(_) | Content::NotShown => return false,
         }
+        true
     }
 }

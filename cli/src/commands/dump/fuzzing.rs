@@ -3,6 +3,7 @@
 use super::content::Content;
 use super::source::{Source, Step};
 use super::{json, text};
+use crate::base::secrets::Secrets;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::compress::{Compression, decompress};
 use std::fs::File;
@@ -62,7 +63,7 @@ fn print(position: u64, batch: &Batch<'_>, out: &mut Vec<u8>) {
     };
     for general in batch.records_general(records).map_while(Result::ok) {
         let content = Content::of(&header, &general.record);
-        json::record(out, &header, &general, &content);
+        json::record(out, &header, &general, &content, Secrets::Shown);
         text::record(&mut text, &header, &general, &content, false);
         text::payload_only(&mut text, &general.record, &Content::Text);
     }

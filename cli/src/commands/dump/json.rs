@@ -6,6 +6,7 @@
 use super::content::Content;
 use super::fields::{compression, put_hex, size, timestamp_type};
 use super::kind::Kind;
+use crate::base::secrets::Secrets;
 use crate::views::state::names::migration_state;
 use kraftlog_codecs::batch::{BatchHeader, GeneralRecord};
 use kraftlog_codecs::control::ControlRecord;
@@ -81,6 +82,7 @@ pub(super) fn record(
     header: &BatchHeader,
     general: &GeneralRecord<'_>,
     content: &Content<'_>,
+    secrets: Secrets,
 ) {
     let record = &general.record;
     let mut line = begin(out, "record");
@@ -92,8 +94,8 @@ pub(super) fn record(
     json::put_int(line.field("valueSize"), size(record.value));
 
     match content {
-        Content::Metadata(framed) => metadata(&mut line, framed),
-        Content::Control(control) => control_fields(&mut line, control),
+        Content::Metadata(framed) => metadata(&mut line, framed, secrets),
+        Content::Control(control) => control_fields(&mut line, control, secrets),
         Content::NotShown => {}
         Content::Text => {
             for (name, bytes) in [("keyText", record.key), ("valueText", record.value)] {
@@ -112,7 +114,7 @@ pub(super) fn record(
     out.push(b'\n');
 }
 
-fn metadata(line: &mut Object<'_>, framed: &Framed<'_>) {
+fn metadata(line: &mut Object<'_>, framed: &Framed<'_>, secrets: Secrets) {
     let record = &framed.record;
     json::put_str(line.field("type"), record.type_name().unwrap_or("UNKNOWN"));
     json::put_int(line.field("typeId"), record.api_key());
@@ -124,12 +126,12 @@ fn metadata(line: &mut Object<'_>, framed: &Framed<'_>) {
     if let MetadataRecord::ZkMigrationState(state) = record {
         json::put_str(line.field("zkMigrationState"), migration_state(state.zk_migration_state));
     }
-    let mut tags = Tags::default();
+    let mut tags = Tags::new(secrets);
     record.visit_unknown_tags(&mut |path, tag, data| tags.add(format_args!("{path}"), tag, data));
     tags.finish(line);
 }
 
-fn control_fields(line: &mut Object<'_>, control: &ControlRecord<'_>) {
+fn control_fields(line: &mut Object<'_>, control: &ControlRecord<'_>, secrets: Secrets) {
     json::put_str(line.field("type"), control.kind().name());
     json::put_int(line.field("typeId"), control.kind().id());
     if let ControlRecord::Unknown { key, value, .. } = control {
@@ -138,18 +140,23 @@ fn control_fields(line: &mut Object<'_>, control: &ControlRecord<'_>) {
     }
     json::put_int(line.field("version"), 0);
     control.write_json(line.field("data"));
-    let mut tags = Tags::default();
+    let mut tags = Tags::new(secrets);
     control.visit_unknown_tags(&mut |path, tag, data| tags.add(path, tag, data));
     tags.finish(line);
 }
 
 /// The array `unknownTags`, which is written only if it has elements.
-#[derive(Default)]
 struct Tags {
     items: Vec<u8>,
+    /// A field that is not known may be a secret.
+    secrets: Secrets,
 }
 
 impl Tags {
+    fn new(secrets: Secrets) -> Tags {
+        Tags { items: Vec::new(), secrets }
+    }
+
     #[cold]
     fn add(&mut self, path: std::fmt::Arguments<'_>, tag: u32, data: &[u8]) {
         if !self.items.is_empty() {
@@ -160,7 +167,7 @@ impl Tags {
         let mut item = Object::begin(&mut self.items);
         json::put_str(item.field("path"), &text);
         json::put_int(item.field("tag"), tag);
-        put_hex(item.field("data"), data);
+        put_hex(item.field("data"), if self.secrets == Secrets::Shown { data } else { &[] });
         item.end();
     }
 

@@ -27,6 +27,7 @@ mod text;
 
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::Output;
+use crate::options::secrets::SecretArgs;
 use crate::options::source::{PickArgs, Purpose, is_archive_or_store};
 use clap::Args;
 use files::Dump;
@@ -39,8 +40,11 @@ use std::path::PathBuf;
 const TEXT_DECODERS: [&str; 2] =
     ["org.apache.kafka.tools.api.StringDecoder", "kafka.serializer.StringDecoder"];
 
+const SHOW_SECRETS: &str =
+    "Also print passwords, keys, and values that are not decoded, as kafka-dump-log does";
+
 #[derive(Args)]
-#[command(version)]
+#[command(version, mut_arg("show_secrets", |arg| arg.help(SHOW_SECRETS)))]
 pub(crate) struct DumpArgs {
     /// Files, directories (a log directory or its __cluster_metadata-0), backups, or stores. `-` is a segment or snapshot on standard input.
     ///
@@ -60,8 +64,10 @@ pub(crate) struct DumpArgs {
     /// For directories: also show the indexes, and compare them with their segments.
     #[arg(long)]
     index: bool,
-    /// Leave out passwords, keys, and all values that are not decoded.
-    #[arg(long)]
+    #[command(flatten)]
+    secrets: SecretArgs,
+    /// Leave out passwords, keys, and all values that are not decoded, which is the default, and print no note about it.
+    #[arg(long, conflicts_with = "show_secrets")]
     hide_secrets: bool,
     #[command(flatten)]
     pick: PickArgs,
@@ -71,7 +77,7 @@ pub(crate) struct DumpArgs {
 
 #[derive(Args)]
 struct KafkaArgs {
-    /// Files, separated by commas. The output is that of kafka-dump-log: without other options, only the batches.
+    /// Files, separated by commas. With --show-secrets, the output is that of kafka-dump-log: without other options, only the batches.
     ///
     /// Like that tool, dump then ignores files of a kind that the tool does not read. This option takes no backups and no stores.
     #[arg(long, value_name = "FILES", value_delimiter = ',')]
@@ -82,7 +88,7 @@ struct KafkaArgs {
     /// are refused, and so is each decoder class other than StringDecoder.
     #[arg(long)]
     cluster_metadata_decoder: bool,
-    /// Show keys and values as text.
+    /// Show keys and values as text. This needs --show-secrets, because any of them may be a secret.
     #[arg(long)]
     print_data_log: bool,
     /// Show the records, without keys and values.
@@ -149,7 +155,8 @@ pub(crate) fn run(args: &DumpArgs, out: &mut Output) -> Result<Exit, Failure> {
         index_work: kafka.index_work(),
         like_kafka: !kafka.files.is_empty(),
         records: kafka.records(),
-        hide_secrets: args.hide_secrets,
+        secrets: args.secrets.get(),
+        notes_hidden: !args.hide_secrets,
         payload_only: kafka.skip_record_metadata,
         // For Kafka, its default value means no limit.
         bytes_max: kafka.max_bytes.filter(|&bytes| bytes != i32::MAX as u64),

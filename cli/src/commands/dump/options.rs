@@ -1,5 +1,7 @@
 //! What a dump shows.
 
+use crate::base::secrets::Secrets;
+
 /// Options of a dump.
 pub(crate) struct Options {
     /// True for one JSON object per line, false for text.
@@ -16,7 +18,9 @@ pub(crate) struct Options {
     pub(crate) records: Records,
     /// True to leave out offset, time, and sizes of a record in the text.
     pub(crate) payload_only: bool,
-    pub(crate) hide_secrets: bool,
+    pub(crate) secrets: Secrets,
+    /// True to say at the end that values were hidden.
+    pub(crate) notes_hidden: bool,
     /// Number of bytes to read from each file with batches.
     pub(crate) bytes_max: Option<u64>,
 }

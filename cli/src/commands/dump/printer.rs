@@ -21,6 +21,8 @@ pub(super) struct Printer<'o> {
     stdout: File,
     /// Number of faults that were reported.
     pub(super) findings: u64,
+    /// True if a value was left out, because it is or may be a secret.
+    pub(super) has_hidden: bool,
     /// True if a file could not be read.
     failed: bool,
     /// True if standard output cannot be written.
@@ -36,6 +38,7 @@ impl<'o> Printer<'o> {
             out: Vec::with_capacity(2 * OUTPUT_BYTES),
             stdout,
             findings: 0,
+            has_hidden: false,
             failed: false,
             closed: false,
         })
@@ -55,6 +58,10 @@ impl<'o> Printer<'o> {
     /// Writes the rest of the output and returns the exit status.
     pub(super) fn finish(mut self) -> Result<Exit, Failure> {
         self.flush()?;
+        if self.has_hidden && self.options.notes_hidden {
+            say("note: secrets and values that are not decoded were left out; --show-secrets prints them");
+        }
+
         Ok(match (self.failed, self.findings > 0) {
             (true, _) => Exit::IO,
             (false, true) => Exit::FINDINGS,
