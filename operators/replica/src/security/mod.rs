@@ -1,7 +1,7 @@
 //! How to connect to the controllers, from Kafka's configuration keys. Nothing here connects.
 //!
 //! `store/` reads key stores, and `server_certificate` and `client_certificate` decide which certificates count. A login comes from
-//! `login_module`, in the syntax of `jaas`.
+//! `login_module`, in the syntax of `jaas`. `plugins` refuses the settings that need Java code.
 
 mod client_certificate;
 mod config;
@@ -12,6 +12,7 @@ mod jaas;
 mod java;
 mod keys;
 mod login_module;
+mod plugins;
 mod sasl;
 mod server_certificate;
 mod store;

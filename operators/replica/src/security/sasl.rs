@@ -3,6 +3,7 @@
 use super::java::{JavaProperties, file_of_url};
 use super::keys::{Keys, SettingError};
 use super::login_module::LoginModules;
+use super::plugins;
 use kraftlog_core::scram::ScramMechanism;
 use kraftlog_core::settings::read_text;
 
@@ -42,7 +43,7 @@ impl Sasl {
             .into_iter()
             .find(|hash| Some(hash.name()) == mechanism);
         let refuse = |why: &str| Err(keys.error(mechanism_key, format!("{SUPPORTED}; {why}")));
-        match (mechanism, scram) {
+        let sasl = match (mechanism, scram) {
             (_, Some(hash)) => {
                 let modules = LoginModules::find(keys, hash.name(), java)?;
                 let is_token =
@@ -62,7 +63,10 @@ impl Sasl {
             (Some("GSSAPI"), _) => refuse("Kerberos (GSSAPI) is not supported"),
             (None, _) => refuse("Kafka's default, Kerberos (GSSAPI), is not supported"),
             (Some(_), _) => refuse("other mechanisms are not supported"),
-        }
+        }?;
+
+        plugins::check_sasl(keys, sasl.mechanism(), matches!(sasl, Sasl::Bearer { .. }))?;
+        Ok(sasl)
     }
 
     pub(crate) fn mechanism(&self) -> &'static str {

@@ -2,6 +2,7 @@
 
 use super::java::JavaProperties;
 use super::keys::{Keys, SettingError};
+use super::plugins::{STORE_TYPES, is_among};
 use super::store::{self, Budget, Identity, Store, StoreError, pem};
 use kraftlog_core::settings::read_file;
 use openssl::x509::X509;
@@ -10,6 +11,7 @@ use std::path::Path;
 
 const TRUSTSTORE: &str = "ssl.truststore.location";
 const JAVA_TRUSTSTORE: &str = "javax.net.ssl.trustStore";
+const JAVA_TRUSTSTORE_TYPE: &str = "javax.net.ssl.trustStoreType";
 const KEYSTORE: &str = "ssl.keystore.location";
 const KEYSTORE_PASSWORD: &str = "ssl.keystore.password";
 const KEY_PASSWORD: &str = "ssl.key.password";
@@ -32,6 +34,11 @@ pub(super) fn trusted(keys: &Keys<'_>, java: &JavaProperties) -> Result<Vec<X509
             store.trusted,
             "name a PEM file, or a store into which keytool has imported the certificate",
         )
+    } else if java.get(JAVA_TRUSTSTORE_TYPE).is_some_and(|name| !is_among(name, STORE_TYPES)) {
+        let cause = format!(
+            "it is not set, and the type of -D{JAVA_TRUSTSTORE_TYPE} is not supported; set it to a file with the certificates"
+        );
+        return Err(keys.error(TRUSTSTORE, cause));
     } else if let Some(path) = java.get(JAVA_TRUSTSTORE) {
         let failed = |cause: &dyn Display| {
             keys.error(
@@ -65,6 +72,11 @@ pub(super) fn own(keys: &Keys<'_>) -> Result<Vec<Identity>, SettingError> {
     let (source, store) = match keys.get(INLINE_KEY)? {
         Some(key) => {
             (INLINE_KEY, Some(inline(keys, INLINE_KEY, &[key, keys.require(INLINE_CHAIN)?].concat())?))
+        }
+        None if keys.get(INLINE_CHAIN)?.is_some_and(|chain| !chain.is_empty()) => {
+            return Err(
+                keys.error(INLINE_CHAIN, format!("{INLINE_KEY} is not set; set it, or remove the chain"))
+            );
         }
         None => (KEYSTORE, open(keys, KEYSTORE, KEYSTORE_PASSWORD, budget)?),
     };

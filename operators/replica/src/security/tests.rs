@@ -113,3 +113,85 @@ fn a_refusal_names_the_key_and_no_secret() {
         assert!(!format!("{error:?}").contains("hidden"), "{error:?}");
     }
 }
+
+const TLS: &str = concat!(
+    "security.protocol=SSL\nssl.truststore.location=",
+    env!("CARGO_MANIFEST_DIR"),
+    "/../tests/clients/keys/ca.pem"
+);
+
+fn with_token() -> String {
+    format!(
+        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\nsasl.jaas.config=M required;\n\
+        sasl.oauthbearer.token.endpoint.url=file://{}/../tests/clients/keys/token.jwt",
+        env!("CARGO_MANIFEST_DIR")
+    )
+}
+
+/// With a factory that pins a certificate, the observer trusted those of the system.
+#[test]
+fn a_setting_that_changes_trust_or_identity_is_never_ignored() {
+    let (plain, token) = (format!("{SASL} username=me password=word;"), with_token());
+
+    for (start, key, value) in [
+        (TLS, "ssl.engine.factory.class", "com.example.Pinned"),
+        (TLS, "ssl.keystore.type", "PKCS11"),
+        (TLS, "ssl.truststore.type", "Windows-ROOT"),
+        (TLS, "ssl.keymanager.algorithm", "Spiffe"),
+        (TLS, "ssl.trustmanager.algorithm", "Spiffe"),
+        (TLS, "ssl.provider", "Own"),
+        (TLS, "security.providers", "com.example.Creator"),
+        (TLS, "ssl.keystore.certificate.chain", "without a key"),
+        (&plain, "sasl.client.callback.handler.class", "com.example.Vault"),
+        (&plain, "sasl.login.class", "com.example.Vault"),
+        (&token, "sasl.login.callback.handler.class", "com.example.Vault"),
+        (&token, "sasl.oauthbearer.jwt.retriever.class", "com.example.Vault"),
+    ] {
+        let refused = ConnectionConfig::of_client(&settings(&format!("{start}\n{key}={value}")));
+        assert_eq!(refused.expect_err(key).key(), key);
+    }
+
+    let mut java = JavaProperties::default();
+    java.add_options("-Djavax.net.ssl.trustStoreType=PKCS11");
+    let refused =
+        ConnectionConfig::of_client_with(&settings("security.protocol=SSL"), java.clone()).unwrap_err();
+    assert!(refused.source().unwrap().to_string().contains("trustStoreType"), "{refused:?}");
+    ConnectionConfig::of_client_with(&settings(TLS), java).unwrap();
+}
+
+#[test]
+fn of_a_node_only_the_plugins_of_its_controller_listener_and_its_mechanism_count() {
+    let node = format!(
+        "{TLS}\ncontroller.listener.names=Q\nlistener.security.protocol.map=Q:SASL_SSL\nsasl.mechanism.controller.protocol=PLAIN\n\
+        listener.name.q.plain.sasl.jaas.config=M required username=me password=word;"
+    );
+    let with = |key: &str| ConnectionConfig::of_node(&settings(&format!("{node}\n{key}=com.example.Own")));
+
+    for key in ["listener.name.q.ssl.engine.factory.class", "listener.name.q.plain.sasl.login.class"] {
+        assert_eq!(with(key).expect_err(key).key(), key);
+    }
+    for key in [
+        "listener.name.other.ssl.engine.factory.class",
+        "listener.name.q.gssapi.sasl.login.class",
+        "listener.name.q.plain.sasl.server.callback.handler.class",
+    ] {
+        with(key).expect(key);
+    }
+}
+
+#[test]
+fn the_defaults_of_kafka_and_settings_without_an_effect_are_accepted() {
+    let usual = "ssl.keystore.type=jks\nssl.truststore.type=PKCS12\nssl.protocol=TLSv1.3\nssl.provider=\n\
+        ssl.keymanager.algorithm=SunX509\nssl.trustmanager.algorithm=PKIX\nssl.secure.random.implementation=SHA1PRNG\n\
+        ssl.engine.factory.class=org.apache.kafka.common.security.ssl.DefaultSslEngineFactory";
+
+    for text in [
+        format!("{TLS}\n{usual}"),
+        format!("{TLS}\nsasl.login.class=com.example.Unused"),
+        format!(
+            "{SASL} username=me password=word;\nssl.keystore.type=PKCS11\nsasl.login.callback.handler.class=com.example.Unused"
+        ),
+    ] {
+        ConnectionConfig::of_client(&settings(&text)).expect(&text);
+    }
+}

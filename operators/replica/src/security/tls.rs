@@ -9,6 +9,7 @@
 use super::client_certificate;
 use super::java::JavaProperties;
 use super::keys::{Keys, SettingError};
+use super::plugins;
 use super::server_certificate;
 use super::stores;
 use openssl::error::ErrorStack;
@@ -37,6 +38,8 @@ impl Tls {
             );
             return Err(keys.error("security.protocol", cause));
         }
+
+        plugins::check_tls(keys)?;
 
         let failed = |error: ErrorStack| {
             keys.error("security.protocol", format!("TLS is not available: {}", reason(&error)))
