@@ -32,13 +32,19 @@ fn file_modes(place: &Place, start: &str) -> BTreeMap<String, u32> {
     modes
 }
 
-/// Kafka 4.4.0 creates its files with 666 and its folders with 777, before the umask. Its snapshots have 400.
-fn has_modes_of_kafka(place: &Place, dir: &str, umask: u32) {
-    assert_eq!(place.tree()[&format!("{dir}/__cluster_metadata-0")].0, 0o777 & !umask, "{dir}");
+/// Kafka 4.4.0 creates its files with 666 and its folders with 777, before the umask. Ours differ where there are records.
+fn has_usual_modes(place: &Place, dir: &str, umask: u32) {
+    assert_eq!(place.tree()[&format!("{dir}/__cluster_metadata-0")].0, 0o770 & !umask, "{dir}");
 
     for (name, mode) in file_modes(place, dir) {
-        let is_snapshot = name.ends_with(".checkpoint") && !name.ends_with("bootstrap.checkpoint");
-        assert_eq!(mode, if is_snapshot { 0o400 } else { 0o666 & !umask }, "{name} with the umask {umask:o}");
+        let expected = if name.ends_with(".log") || name.ends_with("bootstrap.checkpoint") {
+            0o660
+        } else if name.ends_with(".checkpoint") {
+            0o440
+        } else {
+            0o666
+        };
+        assert_eq!(mode, expected & !umask, "{name} with the umask {umask:o}");
     }
 }
 
@@ -50,14 +56,14 @@ fn the_umask_decides_the_modes_of_a_format_a_log_and_a_restore() {
 
         let place = Place::new(DYNAMIC);
         succeeded(run_after(&place, &setting, &format!("format -c F -t {ID} --standalone")));
-        has_modes_of_kafka(&place, "d1", umask);
+        has_usual_modes(&place, "d1", umask);
 
         succeeded(run_after(&place, &setting, "demo --dir log --records 1000 --tasks 2"));
-        has_modes_of_kafka(&place, "log", umask);
+        has_usual_modes(&place, "log", umask);
 
         let place = lost_controller();
         succeeded(run_after(&place, &setting, "restore -c F --from broker --yes"));
-        has_modes_of_kafka(&place, "d1", umask);
+        has_usual_modes(&place, "d1", umask);
     }
 }
 

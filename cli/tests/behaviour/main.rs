@@ -68,6 +68,8 @@ mod restore_refusals;
 mod restore_rows;
 mod restore_steps;
 mod saved_reports;
+#[cfg(feature = "backup")]
+mod secrets;
 mod shell;
 mod shell_terminal;
 mod shell_typing;
