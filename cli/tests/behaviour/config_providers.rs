@@ -127,3 +127,29 @@ fn the_library_resolves_the_keys_of_the_log_and_shows_no_password() {
     let shown = format!("{:?}", NodeConfig::from_settings(&settings).unwrap());
     assert!(shown.contains("segment_ms: 1234") && !shown.contains("hunter2"), "{shown}");
 }
+
+#[test]
+fn all_keys_get_the_same_content_of_a_file_until_they_are_resolved_again() {
+    let files = Place::empty();
+    let path = files.write("values", "user=old\npassword=old").display().to_string();
+    let more = format!("user=${{file:{path}:user}}\npassword=${{file:{path}:password}}");
+    let settings = Settings::read(with_providers(STATIC, &more).path("F")).unwrap();
+    assert_eq!(settings.get("user"), Ok(Some("old")));
+
+    files.write("values", "user=new\npassword=new");
+    assert_eq!(settings.get("password"), Ok(Some("old")));
+    assert_eq!(settings.unresolved().get("password"), Ok(Some("new")));
+}
+
+/// `check-start` needed gigabytes for 400 lines.
+#[test]
+fn the_results_of_all_placeholders_have_one_limit() {
+    let files = Place::empty();
+    let path = files.write("values", format!("big={}", "x".repeat(1 << 20))).display().to_string();
+    let lines = String::from_iter((0..100).map(|number| format!("key{number}=${{file:{path}:big}}\n")));
+    let settings = Settings::read(with_providers(STATIC, &lines).path("F")).unwrap();
+
+    let errors = settings.provider_errors();
+    assert!((60..80).contains(&errors.len()), "{}", errors.len());
+    assert!(errors[0].to_string().contains("all placeholders have more than 33 MiB"), "{}", errors[0]);
+}

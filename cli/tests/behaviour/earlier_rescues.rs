@@ -6,6 +6,7 @@ use super::backup::{RECIPIENT, SECRET, back_up, run};
 use super::earlier_versions::{files, unpacked};
 use super::observe::quorum::resume;
 use super::support::{Place, STATIC, binary, control_batch};
+use super::typed_files::utf16;
 use kraftlog_backup::Manifest;
 use kraftlog_codecs::batch::Batches;
 use kraftlog_codecs::control::ControlRecord;
@@ -193,9 +194,15 @@ fn a_restored_log_is_whole_and_knows_its_surveys(prefix: &str) {
     run(&place, again, 0, "Nothing to restore");
 
     for (end, code, text) in [(15, 0, "3 partitions"), (14, 1, "payments-0")] {
-        place.write("ends", format!("late:0:6\norders:0:10\npayments:0:{end}\n"));
-        run(&place, "restore -c F --compare-ends ends", code, text);
+        let ends = format!("late:0:6\r\norders:0:10\rpayments:0:{end}\n");
+        for bytes in [utf16(&ends), format!("\u{feff}{ends}").into_bytes(), ends.into_bytes()] {
+            place.write("ends", bytes);
+            run(&place, "restore -c F --compare-ends ends", code, text);
+        }
     }
+
+    place.write("ends", [b"late:0:6\n", &utf16("orders:0:10\npayments:0:15\n")[2..]].concat());
+    run(&place, "restore -c F --compare-ends ends", 3, "save it as UTF-8");
 }
 
 fn a_join_is_recognized_and_undone_byte_for_byte(prefix: &str) {

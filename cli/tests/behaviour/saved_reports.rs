@@ -45,7 +45,12 @@ fn a_survey_is_read_as_terminals_and_powershell_save_it() {
             assert!(file.survey == expected && file.log.is_some(), "text {number}");
         }
     }
-    assert!(read(&place, utf16(&out, u16::to_le_bytes)).unwrap().survey == expected);
+
+    let (front, back) = out.split_at(out.find("logDirectories").unwrap());
+    let latin1 = [front.as_bytes(), b"gr\xfcn\":0,\"", back.as_bytes()].concat();
+    for (bytes, cause) in [(utf16(&out, u16::to_le_bytes), "zero bytes"), (latin1, "not valid UTF-8")] {
+        assert!(read(&place, bytes).unwrap_err().to_string().contains(cause), "{cause}");
+    }
 }
 
 #[test]

@@ -41,6 +41,14 @@ fn a_script_continues_after_bytes_that_are_not_utf_8() {
 }
 
 #[test]
+fn a_script_may_begin_with_a_byte_order_mark() {
+    let place = lived();
+    let script = File::open(place.write("script", "\u{feff}pwd\r\n")).unwrap();
+    let ran = Ran::from(place.command(&["shell", "rare"]).stdin(script).output().unwrap());
+    assert_eq!((ran.code, &*ran.out), (0, "/\n"), "{}", ran.err);
+}
+
+#[test]
 fn a_zone_in_brackets_counts() {
     let place = lived();
     let mut times = vec![

@@ -3,7 +3,8 @@
 use super::support::{ID, Place, STATIC};
 use std::os::unix::fs::symlink;
 
-fn utf16(text: &str) -> Vec<u8> {
+/// As PowerShell saves it.
+pub(crate) fn utf16(text: &str) -> Vec<u8> {
     format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect()
 }
 
@@ -100,9 +101,10 @@ const USER: &str = "--add-scram\nSCRAM-SHA-256=[name=a,password=hunter2]\n";
 
 #[test]
 fn an_argument_file_may_have_empty_lines_any_line_ends_and_a_byte_order_mark() {
-    for end in ["\n", "\r\n", "\r"] {
+    let texts = ["\n", "\r\n", "\r"].map(|end| format!("-t\n{ID}\n \n{USER}\n").replace('\n', end));
+    for bytes in texts.iter().flat_map(|text| [format!("\u{feff}{text}").into_bytes(), utf16(text)]) {
         let place = Place::new(STATIC);
-        place.write("a", format!("\u{feff}-t\n{ID}\n \n{USER}\n").replace('\n', end));
+        place.write("a", bytes);
         let ran = place.run(&["format", "-c", "F", "@a"]);
         assert!(ran.code == 0 && ran.out.contains("name='a'"), "{}{}", ran.out, ran.err);
         assert_eq!(place.meta("d1", "cluster.id").as_deref(), Some(ID));
@@ -122,7 +124,7 @@ fn a_refused_argument_file_has_its_line_and_cause() {
         (b"-t\n\xfc".to_vec(), "a: line 2 is not valid UTF-8"),
         (with("-tID\n-S\nSCRAM-SHA-256=[password=hunter2]"), "in a, line 6"),
         (with("-tID\n--release-version=9.9"), "in a, line 5"),
-        (utf16(USER), "a: the file is encoded in UTF-16"),
+        (utf16(USER)[2..].to_vec(), "a: it has zero bytes"),
     ] {
         let place = Place::new(STATIC);
         place.write("a", bytes);

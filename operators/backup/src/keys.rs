@@ -122,9 +122,9 @@ impl Identities {
     }
 }
 
-/// Each with its number. The reader of the crate age takes no byte-order mark and no spaces, which editors add.
+/// Each with its number. The reader of the crate age takes no spaces, which editors add.
 fn key_lines(text: &str) -> impl Iterator<Item = (&str, usize)> {
-    let lines = text.trim_start_matches('\u{feff}').lines().flat_map(|line| line.split('\r')).map(str::trim);
+    let lines = text.lines().flat_map(|line| line.split('\r')).map(str::trim);
     lines.zip(1..).filter(|(line, _)| !line.is_empty() && !line.starts_with('#'))
 }
 

@@ -17,7 +17,7 @@ pub(crate) struct Arguments {
 }
 
 impl Arguments {
-    /// Reads the files, if `with_files`. Empty lines and a byte-order mark are skipped.
+    /// Reads the files, if `with_files`. Empty lines are skipped.
     pub(super) fn new(typed: Vec<OsString>, with_files: bool) -> Result<Arguments, FileError> {
         let mut values = Vec::new();
         let mut origins = Vec::new();
@@ -28,7 +28,7 @@ impl Arguments {
                 continue;
             };
             let text = read_text(path.as_ref())?;
-            let lines = text.trim_start_matches('\u{feff}').lines().flat_map(|line| line.split('\r'));
+            let lines = text.lines().flat_map(|line| line.split('\r'));
             for (line, number) in lines.zip(1..).filter(|(line, _)| !line.trim().is_empty()) {
                 values.push(line.into());
                 origins.push((position, Some(number)));

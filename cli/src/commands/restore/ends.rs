@@ -4,8 +4,10 @@ use super::node::Node;
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::{Output, say};
 use crate::views::lists::count;
+use kraftlog_core::settings::SavedText;
 use kraftlog_io::rt;
 use kraftlog_tools::restore::{ComparedEnds, FitSummary, ShortPartition};
+use std::borrow::Cow;
 use std::io::Read;
 use std::path::Path;
 
@@ -81,5 +83,7 @@ fn read(path: &Path) -> std::io::Result<String> {
     if input.take(INPUT_BYTES_MAX + 1).read_to_end(&mut bytes)? as u64 > INPUT_BYTES_MAX {
         return Err(std::io::Error::other(format!("it is larger than {} MiB", INPUT_BYTES_MAX >> 20)));
     }
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
+
+    // The warnings of Kafka's tool can have any encoding. The name of a topic is ASCII.
+    SavedText::decode(&bytes).tolerant().map(Cow::into_owned).map_err(std::io::Error::other)
 }

@@ -4,6 +4,7 @@ use super::completion::Completion;
 use super::session::Session;
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::say;
+use kraftlog_core::settings::SavedText;
 use rustyline::error::ReadlineError;
 use rustyline::history::DefaultHistory;
 use rustyline::{CompletionType, Config, Editor};
@@ -30,7 +31,10 @@ fn script(mut session: Session<'_>) -> Result<Exit, Failure> {
         {
             0 => break,
             LINE_BYTES_MAX => return Err(unreadable("a line must be shorter than 1 MiB")),
-            _ => session.run_typed(String::from_utf8_lossy(&bytes).trim_end_matches(['\r', '\n']))?,
+            _ => {
+                let line = SavedText::decode(&bytes).tolerant().map_err(unreadable)?;
+                session.run_typed(line.trim_end_matches(['\r', '\n']))?;
+            }
         }
     }
     Ok(session.exit)

@@ -5,7 +5,7 @@ use kraftlog_codecs::properties::PropertiesError;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-/// Largest size of a file, and of a resolved value.
+/// Largest size of a file.
 pub(super) const BYTES_MAX: usize = 16 << 20;
 
 /// A file that cannot be read.
@@ -38,6 +38,8 @@ pub enum FileFault {
     Encoding(ForeignEncoding),
     #[error("{0}; write a backslash as \\\\")]
     Syntax(PropertiesError),
+    #[error("it has zero bytes, so it is binary, or has an encoding that cannot be read; save it as UTF-8")]
+    ZeroByte,
 }
 
 impl FileFault {
@@ -49,6 +51,11 @@ impl FileFault {
         missing.find_map(|link| {
             Some(FileFault::DanglingLink { target: link.read_link().ok()?, link: link.into() })
         })
+    }
+
+    /// `valid` is the text before the first invalid byte.
+    pub(super) fn not_utf8_after(valid: &[u8]) -> FileFault {
+        FileFault::NotUtf8 { line: valid.split(|&byte| byte == b'\n').count() }
     }
 
     pub(super) fn at(self, path: &Path) -> FileError {
@@ -74,19 +81,4 @@ pub fn read_file(path: &Path) -> Result<Vec<u8>, FileError> {
         return Err(FileFault::TooLarge.at(path));
     }
     Ok(bytes)
-}
-
-/// Reads a text in UTF-8. A byte-order mark stays in it.
-///
-/// # Errors
-/// As [`read_file`], or the file has another encoding.
-pub fn read_text(path: &Path) -> Result<String, FileError> {
-    let bytes = read_file(path)?;
-    if ForeignEncoding::of(&bytes) == Some(ForeignEncoding::Wide) {
-        return Err(FileFault::Encoding(ForeignEncoding::Wide).at(path));
-    }
-    String::from_utf8(bytes).map_err(|error| {
-        let valid = &error.as_bytes()[..error.utf8_error().valid_up_to()];
-        FileFault::NotUtf8 { line: valid.split(|&byte| byte == b'\n').count() }.at(path)
-    })
 }

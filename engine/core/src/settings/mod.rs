@@ -19,11 +19,14 @@
 
 mod file;
 mod placeholder;
+mod provider_files;
 mod providers;
 mod remark;
+mod saved_text;
 pub(crate) mod values;
 
-pub use file::{FileError, FileFault, read_file, read_text};
+pub use file::{FileError, FileFault, read_file};
 pub use providers::{ProviderError, ProviderFault, Unresolved};
 pub use remark::{Location, Mistake, Remark};
+pub use saved_text::{SavedText, read_text};
 pub use values::Settings;

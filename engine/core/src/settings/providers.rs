@@ -11,16 +11,18 @@
 //!
 //! A provider's file that exists but cannot be read is an error. So is a missing file of a `FileConfigProvider` without an allow list.
 
-use super::file::{BYTES_MAX, FileError, FileFault, io_error, read_text};
+use super::file::{FileError, FileFault, io_error};
 use super::placeholder::{Placeholder, placeholders};
+use super::provider_files::{ProviderFiles, SUM_BYTES_MAX};
 use kraftlog_codecs::encoding::ForeignEncoding;
 use kraftlog_codecs::properties::Properties;
 use kraftlog_codecs::quoted::Quoted;
 use regex_lite::Regex;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 const PACKAGE: &str = "org.apache.kafka.common.config.provider.";
-/// Largest number of placeholders in one value. Each can read a file.
+/// Largest number of placeholders in one value.
 const PLACEHOLDERS_MAX: usize = 256;
 
 /// A value that cannot be resolved.
@@ -56,7 +58,10 @@ pub enum ProviderFault {
     AllowedPath(String),
     #[error("could not read {0}")]
     File(FileError),
-    #[error("the value has more than {PLACEHOLDERS_MAX} placeholders or {} MiB", BYTES_MAX >> 20)]
+    #[error(
+        "the value has more than {PLACEHOLDERS_MAX} placeholders, or the files and results of all placeholders have more than {} MiB; \
+         use fewer or smaller ones", SUM_BYTES_MAX >> 20
+    )]
     TooLarge,
 }
 
@@ -117,21 +122,28 @@ pub(super) struct Resolved {
 }
 
 /// Resolves the value of `key`, with the providers that `properties` declare.
-pub(super) fn resolve(properties: &Properties, key: &str) -> Result<Resolved, ProviderError> {
+pub(super) fn resolve(
+    properties: &Properties,
+    key: &str,
+    files: &mut ProviderFiles,
+) -> Result<Resolved, ProviderError> {
     let written = properties.get(key).unwrap_or_default();
     let (mut value, mut unresolved, mut copied) = (String::new(), Vec::new(), 0);
     for (index, placeholder) in placeholders(written).enumerate() {
         let fail = |fault| error(key, placeholder.provider.unwrap_or_default(), fault);
-        match look_up(properties, &placeholder) {
+        files.count(placeholder.provider.map_or(0, |name| declaration_bytes(properties, name)));
+        if index == PLACEHOLDERS_MAX || files.is_over_limit() {
+            return Err(fail(ProviderFault::TooLarge));
+        }
+
+        match look_up(properties, &placeholder, files) {
             Ok(text) => {
+                files.count(text.len());
                 value.extend([&written[copied..placeholder.start], &text]);
                 copied = placeholder.start + placeholder.text.len();
             }
             Err(NoValue::Stays(reason)) => unresolved.push(reason),
             Err(NoValue::Fails(fault)) => return Err(fail(fault)),
-        }
-        if index == PLACEHOLDERS_MAX || value.len() > BYTES_MAX {
-            return Err(fail(ProviderFault::TooLarge));
         }
     }
     value.push_str(&written[copied..]);
@@ -140,7 +152,10 @@ pub(super) fn resolve(properties: &Properties, key: &str) -> Result<Resolved, Pr
 
 /// Returns the faults in the settings of the declared providers. Kafka creates each of them, even if no value uses it.
 pub(super) fn declaration_errors(properties: &Properties) -> impl Iterator<Item = ProviderError> {
-    declared(properties).filter_map(|name| match Provider::new(properties, name) {
+    let mut seen = BTreeSet::new();
+    let names = declared(properties).filter(move |name| seen.insert(*name));
+
+    names.filter_map(|name| match Provider::new(properties, name) {
         Err(NoValue::Fails(fault)) => Some(error("config.providers", name, fault)),
         _ => None,
     })
@@ -163,7 +178,17 @@ fn declared(properties: &Properties) -> impl Iterator<Item = &str> {
     properties.get("config.providers").into_iter().flat_map(|names| names.split(','))
 }
 
-fn look_up(properties: &Properties, placeholder: &Placeholder<'_>) -> Result<String, NoValue> {
+/// The size of the settings of a provider. Each of its placeholders reads them, and an error can have a copy.
+fn declaration_bytes(properties: &Properties, name: &str) -> usize {
+    let own = [CLASS, PATTERN, PATHS].map(|setting| properties.get(&key_of(name, setting)));
+    own.into_iter().chain([properties.get("config.providers")]).flatten().map(str::len).sum()
+}
+
+fn look_up(
+    properties: &Properties,
+    placeholder: &Placeholder<'_>,
+    files: &mut ProviderFiles,
+) -> Result<String, NoValue> {
     let &Placeholder { provider, path, key, .. } = placeholder;
     let name = provider.ok_or(NoValue::Stays(Unresolved::NoProvider))?;
     if !declared(properties).any(|other| other == name) {
@@ -182,8 +207,8 @@ fn look_up(properties: &Properties, placeholder: &Placeholder<'_>) -> Result<Str
         Provider::Environment(_) => {
             std::env::var(key).map_err(|_| NoValue::Stays(Unresolved::NoVariable(key.to_owned())))
         }
-        Provider::File(allowed) => from_file(&allowed.check(path)?, key),
-        Provider::Directory(allowed) => from_directory(&allowed.check(path)?, key),
+        Provider::File(allowed) => from_file(&allowed.check(path)?, key, files),
+        Provider::Directory(allowed) => from_directory(&allowed.check(path)?, key, files),
     }
 }
 
@@ -249,29 +274,27 @@ impl AllowedPaths {
 }
 
 /// Unlike the configuration itself, this properties file is UTF-8.
-fn from_file(path: &Path, key: &str) -> Result<String, NoValue> {
-    let text = read_text(path).map_err(unreadable)?;
-    let parse =
-        |text| Properties::parse_text(text).map_err(|error| unreadable(FileFault::Syntax(error).at(path)));
-    if let Some(value) = parse(&text)?.get(key) {
+fn from_file(path: &Path, key: &str, files: &mut ProviderFiles) -> Result<String, NoValue> {
+    let file = files.properties(path).map_err(unreadable)?;
+    if let Some(value) = file.values.get(key) {
         return Ok(value.to_owned());
     }
-    Err(NoValue::Stays(match text.strip_prefix('\u{feff}') {
-        Some(rest) if parse(rest)?.get(key).is_some() => {
-            Unresolved::File(FileFault::Encoding(ForeignEncoding::ByteOrderMark).at(path))
-        }
-        _ => Unresolved::NoKey { path: path.to_path_buf(), key: key.to_owned() },
+
+    Err(NoValue::Stays(if file.without_mark.get(key).is_some() {
+        Unresolved::File(FileFault::Encoding(ForeignEncoding::ByteOrderMark).at(path))
+    } else {
+        Unresolved::NoKey { path: path.to_path_buf(), key: key.to_owned() }
     }))
 }
 
 /// The key is the name of a file in the directory itself, so it cannot lead out of the allowed paths.
-fn from_directory(dir: &Path, key: &str) -> Result<String, NoValue> {
+fn from_directory(dir: &Path, key: &str, files: &mut ProviderFiles) -> Result<String, NoValue> {
     if dir.is_dir() {
         dir.read_dir().map_err(|error| unreadable(io_error(dir, &error)))?;
     }
     let path = dir.join(key);
     match (!key.contains('/')).then(|| path.metadata()) {
-        Some(Ok(about)) if about.is_file() => read_text(&path).map_err(unreadable),
+        Some(Ok(about)) if about.is_file() => Ok(files.text(&path).map_err(unreadable)?.to_string()),
         Some(Err(error)) => Err(NoValue::Stays(Unresolved::File(io_error(&path, &error)))),
         _ => Err(NoValue::Stays(Unresolved::NoKey { path: dir.to_path_buf(), key: key.to_owned() })),
     }

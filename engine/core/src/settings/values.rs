@@ -1,6 +1,7 @@
 //! The keys of one file with their lines and values. Each value is resolved at most once, so all its readers agree.
 
 use super::file::{FileError, FileFault, read_file};
+use super::provider_files::ProviderFiles;
 use super::providers::{self, ProviderError, Resolved};
 use super::remark::{self, Location, Mistake, Remark};
 use kraftlog_codecs::encoding::ForeignEncoding;
@@ -8,7 +9,7 @@ use kraftlog_codecs::properties::{self, Properties};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 /// The content of a typed properties file. See the [module](super).
 #[derive(Clone, Default)]
@@ -18,7 +19,12 @@ pub struct Settings {
     written: Properties,
     /// Has the same keys as `written`.
     entries: BTreeMap<String, Entry>,
+    files: LockedFiles,
 }
+
+/// A clone resolves its remaining values by itself, so it has its own sum of bytes.
+#[derive(Default)]
+struct LockedFiles(Mutex<ProviderFiles>);
 
 #[derive(Clone, Default)]
 struct Entry {
@@ -65,6 +71,7 @@ impl Settings {
     pub fn unresolved(&self) -> Settings {
         let mut settings = self.clone();
         settings.entries.values_mut().for_each(|entry| entry.resolved = OnceLock::new());
+        settings.files = LockedFiles::default();
         settings
     }
 
@@ -142,7 +149,7 @@ impl Settings {
         let Some(entry) = self.entries.get(key) else { return Ok(None) };
         entry
             .resolved
-            .get_or_init(|| providers::resolve(&self.written, key))
+            .get_or_init(|| providers::resolve(&self.written, key, &mut self.files.lock()))
             .as_ref()
             .map(Some)
             .map_err(Clone::clone)
@@ -168,6 +175,18 @@ impl Settings {
             let encoding = self.encoding.filter(|&encoding| is_first || encoding == ForeignEncoding::Wide);
             Some((other, encoding.map_or(Mistake::Misspelled, Mistake::Encoding)))
         })
+    }
+}
+
+impl LockedFiles {
+    fn lock(&self) -> MutexGuard<'_, ProviderFiles> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Clone for LockedFiles {
+    fn clone(&self) -> LockedFiles {
+        LockedFiles(Mutex::new(self.lock().clone()))
     }
 }
 

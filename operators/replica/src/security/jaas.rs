@@ -7,12 +7,15 @@
 //! ```
 //!
 //! It takes more than Java does: any module and flag, and any value without quotes that has no blank and no semicolon.
+//! It skips no word, because that could be a part of a password whose quotes are wrong.
 
 /// The options of one login module, in their order. It has no `Debug`, because it contains a password.
 pub(super) type Options = Vec<(String, String)>;
 
 /// Of a file or a value. Real ones have a few hundred bytes.
 const BYTES_MAX: usize = 1 << 20;
+
+const EQUALS_SIGN: &str = "an = after the name of each option; put each value in one pair of quotes, with a backslash before a quote in it";
 
 /// It never shows a part of the text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -32,9 +35,9 @@ struct Parser<'a> {
 pub(super) fn modules(text: &str) -> Result<Vec<Options>, SyntaxError> {
     let mut parser = Parser::new(text)?;
     let mut modules = vec![parser.module()?];
-    // Kafka takes only one module here. Files with any text after it have worked with earlier releases.
-    while let Ok(next) = parser.module() {
-        modules.push(next);
+    // Other text after a module can be the rest of a password that has a semicolon.
+    while parser.peek().is_some() {
+        modules.push(parser.module()?);
     }
     Ok(modules)
 }
@@ -60,16 +63,16 @@ impl<'a> Parser<'a> {
     }
 
     fn module(&mut self) -> Result<Options, SyntaxError> {
+        self.text("{};=", "the class of a login module")?;
+        self.text("{};=", "a flag such as `required` after the class of the login module")?;
+
         let mut options = Vec::new();
-        loop {
-            let word = self.text("{};=", "an option, or a semicolon at the end of the login module")?;
-            if self.takes('=') {
-                options.push((word, self.text(";", "a value after =")?));
-            }
-            if self.takes(';') {
-                return Ok(options);
-            }
+        while !self.takes(';') {
+            let name = self.text("{};=", "an option, or a semicolon at the end of the login module")?;
+            self.expect('=', EQUALS_SIGN)?;
+            options.push((name, self.text(";", "a value after =")?));
         }
+        Ok(options)
     }
 
     /// A text in quotes, or a word that ends before one of the characters `ends`.

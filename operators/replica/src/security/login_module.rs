@@ -3,7 +3,7 @@
 use super::jaas::{self, Options};
 use super::java::JavaProperties;
 use super::keys::{Keys, SettingError};
-use kraftlog_core::settings::read_text;
+use kraftlog_core::settings::{SavedText, read_file};
 use std::path::Path;
 
 const JAAS: &str = "sasl.jaas.config";
@@ -49,7 +49,8 @@ impl<'a> LoginModules<'a> {
             )));
         };
         found.file = Some((path, java));
-        let text = read_text(path).map_err(|cause| found.error(cause.fault))?;
+        let bytes = read_file(path).map_err(|cause| found.error(cause.fault))?;
+        let text = SavedText::decode(&bytes).tolerant().map_err(|cause| found.error(cause))?;
         let mut sections = jaas::sections(&text).map_err(|cause| found.error(cause))?;
         let section = names.iter().find_map(|name| sections.iter().position(|(other, _)| other == name));
         let missing = || found.error(format!("there is no section {}; add it", names.join(" or ")));
@@ -92,6 +93,12 @@ impl<'a> LoginModules<'a> {
 
     fn expand(&self, name: &str, value: &str) -> Result<String, SettingError> {
         let Some((_, java)) = self.file else { return Ok(value.to_owned()) };
+        if value.contains(char::REPLACEMENT_CHARACTER) {
+            return Err(
+                self.error(format!("the value of {name:?} is not valid UTF-8; save the file as UTF-8"))
+            );
+        }
+
         let missing =
             || self.error(format!("a ${{property}} in {name:?} has no value; add it to KAFKA_OPTS with -D"));
         java.expand(value).ok_or_else(missing)

@@ -37,6 +37,46 @@ fn a_password_is_read_as_java_reads_it() {
     }
 }
 
+/// The observer sent an empty password, or only its first part. Kafka 4.4.0 refuses the first two.
+#[test]
+fn a_login_with_a_word_that_belongs_to_no_option_is_refused() {
+    for options in [
+        r#"username=""me"" password=""hidden"";"#,
+        r#"username="me" password="ab"hidden"ef";"#,
+        r#"username="me" password="ab";hidden";"#,
+        "username=me password=ab hidden;",
+        "username=me password=ab;hidden;",
+        "tokenauth true username=me password=hidden;",
+    ] {
+        let error = ConnectionConfig::of_client(&settings(&format!("{SASL} {options}"))).expect_err(options);
+        assert_eq!(error.key(), "sasl.jaas.config");
+        assert!(!format!("{error:?}").contains("hidden"), "{error:?}");
+    }
+}
+
+#[test]
+fn a_jaas_file_may_have_a_byte_order_mark_and_a_comment_in_any_encoding() {
+    let read = |bytes: &[u8]| {
+        let (mut file, mut java) = (tempfile::NamedTempFile::new().unwrap(), JavaProperties::default());
+        file.write_all(bytes).unwrap();
+        java.set_jaas_file(file.path());
+        ConnectionConfig::of_client_with(
+            &settings("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN"),
+            java,
+        )
+    };
+
+    let text = "KafkaClient { M required username=me password=\"gr\u{fc}n\"; };";
+    let marked = format!("\u{feff}{text}");
+    let wide = Vec::from_iter(marked.encode_utf16().flat_map(u16::to_le_bytes));
+    for bytes in [marked.into_bytes(), wide, [b"// caf\xe9\n", text.as_bytes()].concat()] {
+        assert_eq!(login(&read(&bytes).unwrap()), ("me", "gr\u{fc}n"));
+    }
+
+    let refused = read(b"KafkaClient { M required username=me password=\"gr\xfcn\"; };").unwrap_err();
+    assert!(refused.source().unwrap().to_string().contains("\"password\" is not valid UTF-8"), "{refused:?}");
+}
+
 #[test]
 fn the_file_of_a_node_gives_the_settings_of_its_first_controller_listener() {
     let text = "controller.listener.names=Quorum,OLD\nlistener.security.protocol.map=OLD:SSL, QUORUM:SASL_PLAINTEXT\n\

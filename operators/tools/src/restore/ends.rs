@@ -36,7 +36,7 @@ impl FitSummary {
     ///
     /// Returns `None` if there is no such line, although the cluster has topics: then the tool has failed.
     pub fn compare_ends(&self, offsets: &str) -> Option<ComparedEnds> {
-        let ends: HashMap<(&str, usize), i64> = offsets.lines().filter_map(entry).collect();
+        let ends: HashMap<(&str, usize), i64> = offsets.split(['\n', '\r']).filter_map(entry).collect();
         if ends.is_empty() && !self.topics.is_empty() {
             return None;
         }

@@ -10,6 +10,7 @@ use super::variables::Variables;
 use crate::error::BackupError;
 use crate::store::location::Location;
 use crate::store::options::StoreOptions;
+use kraftlog_core::settings::SavedText;
 use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey};
 use object_store::{BackoffConfig, Certificate, ClientOptions, RetryConfig};
 use reqwest::Url;
@@ -159,7 +160,9 @@ fn client_options(variables: &Variables) -> Result<ClientOptions, String> {
 
     let pem = kraftlog_core::settings::read_file(path.as_ref())
         .map_err(|error| format!("AWS_CA_BUNDLE: {error}"))?;
-    let certificates = Certificate::from_pem_bundle(&pem).ok().filter(|all| !all.is_empty());
+    let certificates = Certificate::from_pem_bundle(SavedText::decode(&pem).text.as_bytes())
+        .ok()
+        .filter(|all| !all.is_empty());
     let certificates =
         certificates.ok_or_else(|| format!("AWS_CA_BUNDLE: {path} has no certificate in PEM"))?;
 

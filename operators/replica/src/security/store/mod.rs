@@ -14,6 +14,8 @@ mod pbe;
 pub(super) mod pem;
 mod pkcs12;
 
+use kraftlog_core::settings::SavedText;
+
 pub(super) use entries::{Identity, Store};
 pub(super) use error::StoreError;
 pub(super) use pbe::Budget;
@@ -23,6 +25,6 @@ pub(super) fn read(bytes: &[u8], password: Option<&str>, budget: &mut Budget) ->
     if jks::has_magic(bytes) {
         return jks::read(bytes, password);
     }
-    let text = String::from_utf8_lossy(bytes);
+    let text = SavedText::decode(bytes).text;
     if text.contains(pem::BEGIN) { pem::read(&text) } else { pkcs12::read(bytes, password, budget) }
 }

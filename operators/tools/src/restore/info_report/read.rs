@@ -39,19 +39,20 @@ struct Content {
 impl ReportFile {
     /// Reads a file or a pipe of this machine. Its survey shares memory with the others of `pool`.
     ///
-    /// The file may be in UTF-16, and have other text before and after the report, as PowerShell, `2>&1`, and `ssh -t` save it.
+    /// The file may be in UTF-16 with a byte-order mark, and have other text before and after the report, as PowerShell, `2>&1`, and `ssh -t` save it.
     ///
     /// # Errors
     /// [`ReportError`], also if it has neither a log nor the survey of a stopped broker.
     pub fn read(path: &Path, pool: &mut SurveyPool) -> Result<ReportFile, ReportError> {
-        let bytes = saved_text::report_in(read_bytes(path)?)?;
-        let content: Content = serde_json::from_slice(&bytes)
+        let file = read_bytes(path)?;
+        let json = saved_text::report_in(&file)?;
+        let content: Content = serde_json::from_str(&json)
             .map_err(|error| ReportError::Syntax { text: saved_text::wrong_field(&error.to_string()) })?;
         if let Some(log) = &content.metadata_log {
             check(log)?;
         }
 
-        let mut survey = Survey::from_report(&bytes).map_err(|error| match error {
+        let mut survey = Survey::from_report(json.as_bytes()).map_err(|error| match error {
             SurveyError::Syntax { text } => SurveyError::Syntax { text: saved_text::wrong_field(&text) },
             other => other,
         })?;

@@ -1,11 +1,12 @@
 //! Finds the report in a file that a shell or a terminal has saved.
 //!
-//! PowerShell writes UTF-16 or a byte-order mark. `ssh -t` and `2>&1` add a banner, notes, progress bars, and the codes of a terminal.
+//! `ssh -t` and `2>&1` add a banner, notes, progress bars, and the codes of a terminal.
 //! The file may be a secret that was named by mistake, so no error has a part of its content.
 
 use super::error::ReportError;
-use kraftlog_codecs::encoding::ForeignEncoding;
+use kraftlog_core::settings::SavedText;
 use serde::de::IgnoredAny;
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -15,7 +16,7 @@ const ATTEMPTS_MAX: usize = 64;
 const KEYS: [&str; 3] = ["logDirectories", "metadataLog", "survey"];
 /// Each report has this text once.
 const SIGN: &str = "\"logDirectories\"";
-const ESCAPE: u8 = 0x1b;
+const ESCAPE: char = '\x1b';
 
 /// Texts that a file has in the place of a report, and what they mean.
 const CAUSES: [(&str, &str); 8] = [
@@ -29,19 +30,30 @@ const CAUSES: [(&str, &str); 8] = [
     ("note: ", "it has only notes, so standard error was saved in the place of standard output"),
 ];
 
-/// Returns the JSON object of the only report in a file, as UTF-8.
-pub(super) fn report_in(file: Vec<u8>) -> Result<Vec<u8>, ReportError> {
-    let mut text = to_utf8(file)?;
+/// Returns the JSON object of the only report in a file.
+pub(super) fn report_in(file: &[u8]) -> Result<Cow<'_, str>, ReportError> {
+    let saved = SavedText::decode(file);
+    let has_invalid_bytes = saved.has_invalid_bytes;
+    let mut text = saved.tolerant().map_err(ReportError::File)?;
     remove_terminal_codes(&mut text);
 
-    let place = find_report(&text)?;
-    if contains(&text[..place.start], SIGN) || contains(&text[place.end..], SIGN) {
+    let place = find_report(text.as_bytes())?;
+    if text[..place.start].contains(SIGN) || text[place.end..].contains(SIGN) {
         return Err(refusal("it has several reports, as after `>>`; each needs a file of its own"));
     }
+    if has_invalid_bytes && text[place.clone()].contains(char::REPLACEMENT_CHARACTER) {
+        return Err(refusal("its JSON is not valid UTF-8, so a program has saved it in another encoding"));
+    }
 
-    text.truncate(place.end);
-    text.drain(..place.start);
-    Ok(text)
+    // A report can have a gigabyte, so it is not copied.
+    Ok(match text {
+        Cow::Borrowed(text) => Cow::Borrowed(&text[place]),
+        Cow::Owned(mut text) => {
+            text.truncate(place.end);
+            text.drain(..place.start);
+            Cow::Owned(text)
+        }
+    })
 }
 
 /// What is wrong with a field of a report. `message` is that of the JSON parser, which may quote a value.
@@ -56,34 +68,18 @@ pub(super) fn wrong_field(message: &str) -> String {
     format!("a value{place} is not valid, so the file was edited, or another release has written it")
 }
 
-/// A byte-order mark stays: it is text before the report.
-fn to_utf8(file: Vec<u8>) -> Result<Vec<u8>, ReportError> {
-    if ForeignEncoding::of(&file) != Some(ForeignEncoding::Wide) {
-        return Ok(file);
-    }
-
-    let unit: fn([u8; 2]) -> u16 = match file[..] {
-        [0xff, 0xfe, 0, 0, ..] | [0, 0, ..] => return Err(refusal("it is encoded in UTF-32")),
-        [0xfe, 0xff, ..] | [0, ..] => u16::from_be_bytes,
-        _ => u16::from_le_bytes,
-    };
-    let units = file.as_chunks().0.iter().copied().map(unit);
-    let chars = char::decode_utf16(units).map(|one| one.unwrap_or(char::REPLACEMENT_CHARACTER));
-    Ok(String::from_iter(chars).into_bytes())
-}
-
-/// Removes sequences such as `ESC [ 2 K`. JSON cannot have the byte `ESC`, so no value changes.
-fn remove_terminal_codes(text: &mut Vec<u8>) {
-    if !text.contains(&ESCAPE) {
+/// Removes sequences such as `ESC [ 2 K`. JSON cannot have the character `ESC`, so no value changes.
+fn remove_terminal_codes(text: &mut Cow<'_, str>) {
+    if !text.contains(ESCAPE) {
         return;
     }
 
     let mut is_after_escape = false;
     let mut is_in_code = false;
-    text.retain(|&byte| {
-        let is_code = byte == ESCAPE || is_in_code || (is_after_escape && byte == b'[');
-        is_in_code = (is_after_escape && byte == b'[') || (is_in_code && matches!(byte, 0x20..=0x3f));
-        is_after_escape = byte == ESCAPE;
+    text.to_mut().retain(|c| {
+        let is_code = c == ESCAPE || is_in_code || (is_after_escape && c == '[');
+        is_in_code = (is_after_escape && c == '[') || (is_in_code && matches!(c, ' '..='?'));
+        is_after_escape = c == ESCAPE;
         !is_code
     });
 }
@@ -118,8 +114,7 @@ fn next_object(text: &[u8], from: usize) -> Option<usize> {
 
 /// `error` is that of the first object that is not valid JSON.
 fn likely_cause(text: &[u8], error: Option<&serde_json::Error>) -> &'static str {
-    let content = text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(text);
-    if content.trim_ascii().is_empty() {
+    if text.trim_ascii().is_empty() {
         return "it is empty, so the command has failed or has not run";
     }
 

@@ -1,6 +1,7 @@
 //! Reads a script, which an operator may have edited. A line of a topic that is not understood is an error, and is never left out.
 
 use super::script::{HEADER_START, Header, LINES_END, LINES_START, ScriptError, SettingsScript, is_plain};
+use kraftlog_core::settings::SavedText;
 use std::collections::BTreeMap;
 
 /// 0.1.1 wrote one command for each topic, with these words around its options.
@@ -19,8 +20,7 @@ impl SettingsScript {
     /// # Errors
     /// [`ScriptError::NoScript`], [`ScriptError::Truncated`], and [`ScriptError::BadLine`].
     pub fn parse(bytes: &[u8]) -> Result<SettingsScript, ScriptError> {
-        let text = std::str::from_utf8(bytes).map_err(|_| ScriptError::NoScript)?;
-        let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+        let text = SavedText::decode(bytes).exact().map_err(|_| ScriptError::NoScript)?;
 
         let mut script = SettingsScript::default();
         let (mut is_script, mut is_in_lines) = (false, false);
