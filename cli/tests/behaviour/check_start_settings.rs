@@ -1,6 +1,7 @@
 //! `check-start` against the stored verdicts of Kafka's `KafkaConfig`. `operators/tests/config-rules` has their format and origin.
 
 use super::check_start_table::prepared;
+use super::support::{Place, STATIC};
 use flate2::read::GzDecoder;
 use kraftlog_codecs::properties::Properties;
 use kraftlog_core::node::NodeConfig;
@@ -62,4 +63,16 @@ fn refusal(properties: &Properties, machine: &dyn Rt) -> Option<String> {
     let finding =
         stops.find(|finding| matches!(finding.cause, Cause::Setting { .. } | Cause::Provider(_)))?;
     Some(finding.cause.to_string())
+}
+
+/// The time of a start grew with the square of their number.
+#[test]
+fn more_than_a_thousand_voters_are_refused() {
+    for (count, is_refused) in [(1000, false), (1001, true)] {
+        let voters = Vec::from_iter((1..=count).map(|id| format!("{id}@node{id}:9093"))).join(",");
+        let place = Place::new(&format!("{STATIC}\ncontroller.quorum.voters={voters}\n"));
+
+        let ran = place.run(&["check-start", "-c", "F"]);
+        assert_eq!(ran.code == 2 && ran.err.contains("at most 1000 voters"), is_refused, "{}", ran.err);
+    }
 }

@@ -26,6 +26,9 @@ pub enum ProcessRole {
     Controller,
 }
 
+/// The most entries of `controller.quorum.voters`. Some steps compare each voter with each other one.
+const VOTERS_MAX: usize = 1000;
+
 /// One entry of `controller.quorum.voters`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StaticVoter {
@@ -440,6 +443,12 @@ fn roles(texts: Vec<String>) -> Result<BTreeSet<ProcessRole>, ConfigError> {
 }
 
 fn voters(entries: Vec<String>) -> Result<Vec<StaticVoter>, ConfigError> {
+    if entries.len() > VOTERS_MAX {
+        let value = format!("with {} entries", entries.len());
+        let reason = "kraftlog takes at most 1000 voters; a usual quorum has 3 or 5";
+        return Err(ConfigError::Invalid { key: "controller.quorum.voters", value, reason });
+    }
+
     let mut voters: Vec<StaticVoter> = Vec::new();
     for entry in entries {
         let bad = || ConfigError::VoterEntry { entry: entry.clone() };

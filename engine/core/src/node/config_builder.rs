@@ -6,7 +6,7 @@ use super::timers::Timers;
 use super::{fetch_limits, listeners};
 use crate::values::ids::{Endpoint, NodeId};
 use kraftlog_codecs::properties::Properties;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 const LISTENER: &str = "CONTROLLER";
@@ -137,11 +137,11 @@ impl NodeConfigBuilder {
 
     fn voter_list(&self) -> Result<String, ConfigError> {
         let key = "controller.quorum.voters";
-        let mut list = Vec::new();
+        let (mut list, mut ids) = (Vec::new(), BTreeSet::new());
 
-        for (at, (id, endpoint)) in self.voters.iter().enumerate() {
+        for (id, endpoint) in &self.voters {
             // Kafka would take the last entry of an id, and count a smaller quorum than the program means.
-            if id.0 < 0 || self.voters[..at].iter().any(|(earlier, _)| earlier == id) {
+            if id.0 < 0 || !ids.insert(id) {
                 let reason = "Each voter needs an id of its own, which is at least 0";
                 return Err(ConfigError::Invalid { key, value: id.to_string(), reason });
             }

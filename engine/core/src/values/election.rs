@@ -3,6 +3,7 @@
 use crate::values::ids::{Epoch, Leader, NodeId, Voter, VoterSet};
 use kraftlog_codecs::quorum::{QuorumState, Vote};
 use kraftlog_codecs::uuid::Uuid;
+use std::collections::BTreeMap;
 
 /// A node with its metadata directory. A node that has lost its disk has another key, and is not the same voter any more.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -67,8 +68,15 @@ impl Election {
 
 /// Each voter once. Of two entries with one id the last counts, as in Kafka.
 pub(crate) fn distinct_voters(set: &VoterSet) -> impl Iterator<Item = &Voter> {
-    let is_last = |at: usize| set.voters[at + 1..].iter().all(|later| later.id != set.voters[at].id);
-    set.voters.iter().enumerate().filter(move |(at, _)| is_last(*at)).map(|(_, voter)| voter)
+    let entries = || set.voters.iter().enumerate();
+
+    // Each fetch comes here. A usual set has ascending ids, and so needs no memory.
+    let is_ascending = set.voters.is_sorted_by(|one, next| one.id < next.id);
+    let last_places =
+        (!is_ascending).then(|| BTreeMap::from_iter(entries().map(|(at, voter)| (voter.id, at))));
+
+    let is_last = move |at, voter: &Voter| last_places.as_ref().is_none_or(|places| places[&voter.id] == at);
+    entries().filter(move |(at, voter)| is_last(*at, voter)).map(|(_, voter)| voter)
 }
 
 /// The smallest number of voters that is more than half of them.
