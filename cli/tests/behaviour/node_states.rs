@@ -136,6 +136,25 @@ fn a_removed_replica_that_can_lead_is_refused_until_it_is_back() {
     }
 }
 
+/// `check-start` ended with 0, and Kafka created the partition again without its records.
+#[test]
+fn a_removed_only_replica_is_refused_until_it_is_back() {
+    let place = state("one-stopped");
+    place.shell("mv n1/data/orders-0 .").expect(0, "");
+
+    says(&place, "check-start", 1, "offset-checkpoint lists its records")
+        .expect(1, "only replica is this node");
+    says(&place, "restore --from copy", 5, "no other broker has these records");
+
+    place
+        .shell("cp c voter && sed -i '/^controller.quorum.voters/s/$/,2@localhost:1,3@localhost:2/' c")
+        .expect(0, "");
+    says(&place, "check-start --for kafka", 1, "only replica is this node");
+
+    place.shell("mv voter c && mv orders-0 n1/data").expect(0, "");
+    assert_passes(&place);
+}
+
 /// With an empty `orders-0`, Kafka 4.4.0 kept 150 of 200 records, and all after the copy.
 #[test]
 fn each_way_to_empty_a_replica_is_refused_until_it_is_copied_from_the_other_broker() {

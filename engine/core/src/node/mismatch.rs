@@ -118,7 +118,8 @@ impl Mismatch {
                 (Eligibility::Last, Some(_)) => true,
                 // Kafka lets a broker with a new disk lead only if no other replica can.
                 (Eligibility::OneOfSeveral, Some(trace)) => leads && trace != Trace::DiskReplaced,
-                (Eligibility::OnlyReplica, Some(trace)) => may_lack_a_move && trace != Trace::DiskReplaced,
+                // No leader can bring these records back. A new disk shows that the operator knows of the loss.
+                (Eligibility::OnlyReplica, Some(trace)) => trace != Trace::DiskReplaced,
             },
         }
     }

@@ -113,7 +113,7 @@ pub enum Cause {
         kraftlog verify -c CONFIG", first.display())]
     TopicsLost { first: PathBuf, count: usize },
     #[error("no log directory has {count} partition(s) whose only replica is this node, such as {}; Kafka starts without their records\n  \
-        likely cause: a disk was replaced or is not mounted, or their directories were removed\n  \
+        likely cause: a disk was replaced or is not mounted\n  \
         next step: if you need these records, check log.dirs and the mounted disks before the start", first.escape_debug())]
     PartitionsMissing { first: String, count: usize },
 
@@ -167,6 +167,13 @@ pub enum Cause {
         next step: none if you expect this. Otherwise check log.dirs and the mounted disks", first.escape_debug())]
     #[non_exhaustive]
     FollowersMissing { first: String, count: usize },
+    /// Partitions that have existed are missing, and have no other replica. `proof` names the file that shows it.
+    #[error("no log directory has {count} partition(s) whose only replica is this node, such as {} ({proof}); Kafka would create them empty, and their offsets would begin again at 0\n  \
+        likely cause: a disk has failed or is not mounted, or their directories were removed\n  \
+        next step: bring that disk or directory back; check log.dirs and the mounts.\n    \
+        If these records are lost for good, start Kafka once without this check", first.escape_debug())]
+    #[non_exhaustive]
+    OnlyReplicaLost { first: String, count: usize, proof: String },
 }
 
 fn way_out_of(fault: &RecordFault, is_redundant: bool) -> &'static str {
@@ -251,6 +258,7 @@ impl Cause {
             | Cause::PartitionsMissingOrMoved { .. }
             | Cause::PartitionsMissingAfterRestore { .. }
             | Cause::FollowersMissing { .. }
+            | Cause::OnlyReplicaLost { .. }
             | Cause::EmptyReplicaMayLead { .. }
             | Cause::ReplicaNeedsLeader { .. } => "PartitionsMissing",
             Cause::LoopbackVoter(_) => "LoopbackVoter",

@@ -18,7 +18,8 @@ enum Absence {
     OfFollower,
     AfterRestore,
     MissingOrMoved,
-    OfOnlyReplica,
+    OnlyReplicaLost,
+    OnlyReplicaReplaced,
     NeedsLeader,
 }
 
@@ -87,13 +88,14 @@ fn of_missing(
     missing.retain(|replica| replica.refuses(standing) == refuses);
 
     let absence = |replica: &MissingReplica| match (replica.eligibility, &replica.trace) {
+        (Eligibility::OnlyReplica, Some(_)) if refuses => Absence::OnlyReplicaLost,
         (_, Some(_)) if refuses && standing != Standing::Follows => Absence::MayLeadEmpty,
         (Eligibility::NotEligible, _) | (Eligibility::OneOfSeveral, Some((Trace::DiskReplaced, _))) => {
             Absence::OfFollower
         }
         (_, None) if is_just_restored && has_other_brokers => Absence::AfterRestore,
         (_, None) => Absence::MissingOrMoved,
-        (Eligibility::OnlyReplica, Some(_)) => Absence::OfOnlyReplica,
+        (Eligibility::OnlyReplica, Some(_)) => Absence::OnlyReplicaReplaced,
         (_, Some(_)) => Absence::NeedsLeader,
     };
 
@@ -114,7 +116,8 @@ fn cause(absence: Absence, alike: &[MissingReplica], has_other_brokers: bool) ->
         Absence::OfFollower => Cause::FollowersMissing { first, count },
         Absence::AfterRestore => Cause::PartitionsMissingAfterRestore { first, count },
         Absence::MissingOrMoved => Cause::PartitionsMissingOrMoved { first, count, has_other_brokers },
-        Absence::OfOnlyReplica => Cause::PartitionsMissing { first, count },
+        Absence::OnlyReplicaLost => Cause::OnlyReplicaLost { first, count, proof: proof() },
+        Absence::OnlyReplicaReplaced => Cause::PartitionsMissing { first, count },
         Absence::NeedsLeader => Cause::ReplicaNeedsLeader { first, proof: proof() },
     }
 }

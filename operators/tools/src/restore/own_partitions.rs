@@ -9,7 +9,7 @@ use crate::offline::judge::partitions::{partition_findings, unknown_partitions};
 use crate::offline::missing_replicas::{BrokerDisks, has_other_brokers};
 use crate::offline::{Finding, Kind, Point, Remedy, StateError, state_at};
 use kraftlog_core::Offset;
-use kraftlog_core::internal::{Lack, Standing};
+use kraftlog_core::internal::{Eligibility, Lack, Standing};
 use kraftlog_core::node::{Ensemble, NodeConfig, ProcessRole};
 use kraftlog_image::Image;
 use kraftlog_io::Disk;
@@ -29,7 +29,7 @@ pub(super) const FOR_JOIN: Remedy = Remedy::Operator(
 
 impl LogCopy {
     /// Returns a finding if this log assigns replicas to the node that none of its log directories has. It is a note, unless a start would
-    /// lose the records of other replicas.
+    /// lose records.
     ///
     /// # Errors
     /// Those of the disk.
@@ -144,6 +144,9 @@ async fn missing(
     if worst.refuses(standing) {
         finding.remedy = FOR_RESTORE;
         finding.cause = Some(match worst.trace {
+            Some(_) if worst.eligibility == Eligibility::OnlyReplica => {
+                "a disk or a directory was removed, and no other broker has these records"
+            }
             Some(_) => {
                 "a disk or a directory was removed. If the empty replica leads, the others remove their records"
             }
