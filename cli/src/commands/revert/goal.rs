@@ -74,6 +74,14 @@ impl Goal {
 }
 
 impl Wanted<'_> {
+    /// False if a topic stays suspended after all changes of the plan.
+    pub(super) fn is_complete(&self) -> bool {
+        match self {
+            Wanted::Earlier(_) => true,
+            Wanted::Ending(ending) => ending.is_complete(),
+        }
+    }
+
     pub(super) fn selects(&self, subject: Subject<'_>, args: &RevertArgs) -> bool {
         match (self, subject) {
             (Wanted::Earlier(_), _) => args.selects(subject),

@@ -98,13 +98,20 @@ fn revert(
     let summary = Summary::new(args, &plan, id, command);
 
     if !args.yes || plan.items.iter().all(|item| item.is_held) {
-        let exit = if args.yes && !plan.items.is_empty() { Exit::FINDINGS } else { Exit::SOUND };
+        let is_done = plan.items.is_empty() && wanted.is_complete();
+        let exit = if args.yes && !is_done { Exit::FINDINGS } else { Exit::SOUND };
         return exit.after(printed.and_then(|()| summary.print_plan(&wanted, out)));
     }
 
     // A closed pipe is no success here.
     Exit::FINDINGS.after(printed.and_then(|()| out.flush()))?;
-    cluster.apply(args, &revert, &plan, &summary, out)
+    let exit = cluster.apply(args, &revert, &plan, &summary, out)?;
+
+    if exit == Exit::SOUND && !wanted.is_complete() {
+        let sentence = "the changes were made, but the script does not end the suspension of the topics that are named above them";
+        return Err(Failure::new(Exit::FINDINGS, "StillSuspended", sentence));
+    }
+    Ok(exit)
 }
 
 impl Cluster {

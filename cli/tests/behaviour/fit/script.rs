@@ -7,9 +7,15 @@ const SCRIPT: &str = "d1/__cluster_metadata-0/kraftlog.settings.sh";
 const BY_BROKERS: &str = "sh script --bootstrap-server broker-11.example:9092";
 
 /// It prints the options of each change, also into `changes`. Its descriptions have the form of Kafka 3.7.2 and 4.4.0, and the settings in `settings/TOPIC`.
+/// That of all topics lacks each setting that a change has named.
 const CONFIGS_TOOL: &str = r#"[ "$3" = --describe ] || { shift 3; echo "$*" | tee -a changes; exit; }
-echo "Dynamic configs for topic $7 are:"
-sed 's/.*/  & sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:&, DEFAULT_CONFIG:log.retention.ms=-1}/' "settings/$7""#;
+for topic in ${7:-$(ls settings | grep -v '[.]old$')}; do
+    echo "Dynamic configs for topic $topic are:"
+    while read -r one; do
+        [ -z "$7" ] && grep -qs -e "--topic $topic .*${one%=*}" changes && continue
+        echo "  $one sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:$one, DEFAULT_CONFIG:log.retention.ms=-1}"
+    done <"settings/$topic"
+done"#;
 
 /// Runs a line where kraftlog cannot connect. The tools of Kafka show the restored cluster.
 pub(super) fn with_kafka_tools(cluster: &Cluster, line: &str) -> Ran {
@@ -255,4 +261,21 @@ fn without_kraftlog_two_lines_for_one_topic_are_refused() {
     assert_eq!(with_kafka_tools(&cluster, BY_BROKERS).expect(5, "several lines for audit").out, "");
     succeeded(cluster.place.shell("sed -i.old '/^--topic audit .*86400000/d' script"));
     with_kafka_tools(&cluster, BY_BROKERS).expect(0, "2592000000");
+}
+
+/// The script ended with 0, and the disks went on filling.
+#[test]
+fn without_kraftlog_a_topic_that_stays_suspended_is_named_and_fails_the_script() {
+    let cluster = restored();
+    let with_line_of_audit = |line: &str| {
+        let edit = format!("rm -f changes; sed 's/^--topic audit .*/{line}/' {SCRIPT} >script");
+        with_kafka_tools(&cluster, &format!("{edit}; {BY_BROKERS}"))
+    };
+
+    for line in ["", "# &", "--topic audit --delete-config unclean.leader.election.enable"] {
+        with_line_of_audit(line).expect(1, "these topics stay suspended: audit;").expect(1, "--topic orders");
+    }
+    for line in ["&", "--topic audit --add-config retention.ms=-1"] {
+        with_line_of_audit(line).expect(0, "--topic audit");
+    }
 }

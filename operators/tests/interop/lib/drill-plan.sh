@@ -155,6 +155,8 @@ end_suspension() { # the operator has looked at the script, and removed the line
     local script=$cluster/${controllers[0]}/a/__cluster_metadata-0/kraftlog.settings.sh
     cp "$script" "$desk/settings.sh" || { why="the restore wrote no script with settings" where=$plan; return 1; }
     grep -vwE "$changed_topics" "$desk/settings.sh" >"$script"
+    # The topics without a line stay suspended, which gives status 1.
+    local allows_suspended_topics=1
     PATH=$cluster/bin:$PATH follow '. End the suspension' || return 1
     # Where kraftlog cannot connect, as before Kafka 3.9, the step runs the script itself.
     ! grep -qE '^ {7}.* revert .*--end-suspension' "$plan" || apply_revert
@@ -206,8 +208,13 @@ run_printed() { # COMMAND: sets step_status; the output is in step.out of the de
     cd "$before" || return 1
     { echo "[$(date +%T)] ${ID:+node $ID, }status $step_status: $1"; cat "$desk/step.out"; } >>"$desk/followed"
     [ "$step_status" -ne 0 ] || return 0
+    if [ "$step_status" -eq 1 ] && [ -n "${allows_suspended_topics:-}" ] && leaves_only_suspended_topics; then return 0; fi
     [ -n "$why" ] || why="a printed command ended with status $step_status: $1: $(tail -3 "$desk/step.out" | tr '\n' ' ')" where=$desk/followed
     return 1
+}
+
+leaves_only_suspended_topics() { # true if the last step has failed only because topics stay suspended
+    grep -qE 'does not end the suspension of the topics|^these topics stay suspended:' "$desk/step.out"
 }
 
 kraftlog() { "$kraftlog" "$@"; }

@@ -110,7 +110,7 @@ fn a_limit_is_not_set_beside_a_policy_that_the_script_does_not_have() {
 
     let ran = cluster.end(
         "--yes",
-        0,
+        1,
         "cleanup.policy somebody has changed since the restore: retention.bytes of topic t1",
     );
     // A line with the present policy would set the limit.
@@ -120,7 +120,7 @@ fn a_limit_is_not_set_beside_a_policy_that_the_script_does_not_have() {
     cluster.write_script(ID, 0, "--topic t1 --add-config cleanup.policy=compact,retention.ms=1\n");
     cluster.end(
         "--yes",
-        0,
+        1,
         "cleanup.policy somebody has changed since the restore: retention.ms of topic t1",
     );
     assert!(cluster.facts().contains("topic t1 retention.ms=-1"));
@@ -137,8 +137,10 @@ fn each_topic_that_stays_suspended_is_named_until_its_line_is_complete() {
     let meant = "--topic t4 --add-config retention.ms=-1\n--topic t5 --add-config cleanup.policy=compact\n";
     cluster.write_script(ID, 0, &format!("{lines}{meant}"));
 
-    cluster.end("--yes", 0, "Topics that stay suspended: t1; t2; t3\n").expect(0, "3 changes done");
-    let again = cluster.end("--yes", 0, NOT_ENDED);
+    let done =
+        cluster.end("--yes", 1, "Topics that stay suspended: t1; t2; t3\n").expect(1, "3 changes done");
+    assert!(done.err.contains("the changes were made, but"), "{}", done.err);
+    let again = cluster.end("--yes", 1, NOT_ENDED);
     assert!(!again.out.contains("Nothing to do"), "{}", again.out);
     let [section] = &cluster.end("--output json", 0, "").lines("stays")[..] else { panic!("one section") };
     assert!(

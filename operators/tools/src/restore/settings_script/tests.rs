@@ -45,7 +45,11 @@ fn a_script_is_read_as_it_was_written_also_after_an_editor_of_windows() {
         script.topics,
         [audit(), empty_policy].map(|topic| (topic.name, topic.earlier_settings)).into()
     );
-    assert_eq!(parse(&format!("\u{feff}{}", text.replace('\n', "\r\n"))), Ok(script));
+
+    let of_windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
+    let wide = Vec::from_iter(of_windows.encode_utf16().flat_map(u16::to_le_bytes));
+    assert_eq!(SettingsScript::parse(&wide).as_ref(), Ok(&script));
+    assert_eq!(parse(&of_windows), Ok(script));
     assert!(text.split_once("are not known").unwrap().1.contains("\n# --topic unknown --add-config\n"));
 }
 
@@ -55,7 +59,7 @@ fn a_topic_with_an_unusual_character_stays_suspended_as_a_whole() {
         let by_value = topic("t", &[("cleanup.policy", Some(word)), ("retention.ms", Some("1"))]);
         let text = text(vec![by_value, topic(word, &audit_retention()), topic("u", &[(word, None)])], None);
 
-        assert_eq!(text.matches("stays suspended").count(), 3, "{text}");
+        assert_eq!(text.matches("stays suspended: its name").count(), 3, "{text}");
         assert_eq!(text.lines().filter(|line| *line == "END_OF_TOPICS").count(), 1, "{text}");
         assert!(parse(&text).unwrap().topics.is_empty(), "{text}");
     }

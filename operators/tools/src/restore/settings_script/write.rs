@@ -15,7 +15,7 @@ const INTRODUCTION: &str = "#!/bin/sh
 #
 # Look at each line first. It gives a topic the settings that the restored copy had, and those may be old. A retention or a
 # compaction removes records within minutes, and nothing brings them back. --delete-config means the default of the brokers.
-# Change or delete the lines that are wrong. Run it only when all replicas are in sync.
+# Change the lines that are wrong. Run it only when all replicas are in sync. If a topic stays suspended, the exit code is 1.
 #
 # To see the plan:  kraftlog revert FILE --end-suspension -c server.properties
 # To apply it:      sh FILE -c server.properties [OPTIONS OF kraftlog revert]
@@ -124,7 +124,26 @@ apply_lines() {
     return "$lines_status"
 }
 
-is_own_cluster && is_own_restore && topic_lines | sed -e 's/#.*//' -e 's/[[:space:]]*$//' | apply_lines "$@"
+is_own_cluster && is_own_restore && topic_lines | sed -e 's/#.*//' -e 's/[[:space:]]*$//' | apply_lines "$@" || exit
+
+# Reads the lines, and then the settings of the cluster. A topic without a line may be newer than the restore, so it counts only with all suspended values.
+still_suspended() {
+    awk -v all_settings="$suspended_settings" '
+        /^[ \t]*-[-]topic[ =]/ { sub(/^[ \t]*-[-]topic[ =] */, ""); sub(/#.*/, ""); has_line[$1] = 1; is_meant[$1] = /retention\.ms=-1/ }
+        /^Dynamic configs for topic [^ ]* are:/ { this_topic = $5 }
+        / sensitive=/ && index(" " all_settings " ", " " $1 " ") { found_count[this_topic]++ }
+        $1 == "retention.ms=-1" && this_topic !~ /^__/ { is_unlimited[this_topic] = 1 }
+        $1 == "cleanup.policy=compact" { is_compacted[this_topic] = 1 }
+        END {
+            for (one_topic in is_unlimited)
+                if (has_line[one_topic] ? !is_meant[one_topic] && !is_compacted[one_topic] : found_count[one_topic] == split(all_settings, one_list))
+                    printf " %s", one_topic
+        }'
+}
+
+found_configs=$(kafka-configs.sh "$@" --describe --entity-type topics </dev/null) || exit 1
+left_topics=$({ topic_lines; printf '%s\n' "$found_configs"; } | still_suspended) || exit 1
+[ -z "$left_topics" ] || { echo "these topics stay suspended:$left_topics; give each a line with its cleanup.policy, retention.ms, and retention.bytes" >&2; exit 1; }
 "##;
 
 /// What a script needs on the restored node. Each path is absolute, if it is known.
