@@ -7,7 +7,7 @@ use crate::options::secrets::SecretArgs;
 use crate::options::source::{Purpose, ReadArgs};
 use crate::options::threads::Threads;
 use crate::views::state::change::print_changes;
-use crate::views::state::load::load;
+use crate::views::state::load::{load, require_whole};
 use clap::Args;
 use std::path::PathBuf;
 
@@ -42,12 +42,15 @@ pub(crate) fn run(args: &DiffArgs, out: &mut Output) -> Result<Exit, Failure> {
 
     // The second name may be the same pipe, which is read only once while its source is kept.
     let first = sources.open(&args.a, args.from)?;
-    let before = load(&first, args.from, args.threads)?.image;
-    let after = load(&sources.open(b, args.to)?, args.to, args.threads)?.image;
+    let before = load(&first, args.from, args.threads)?;
+    let after = load(&sources.open(b, args.to)?, args.to, args.threads)?;
 
-    match print_changes(&before, &after, args.secrets.get(), |_| {}, out) {
+    let exit = match print_changes(&before.image, &after.image, args.secrets.get(), |_| {}, out) {
         Ok(false) => Ok(Exit::SOUND),
         // Only a difference is printed, so there is one also if the printing has failed.
         printed => Exit::FINDINGS.after(printed.map(drop)),
-    }
+    }?;
+
+    exit.after(out.flush())?;
+    require_whole(before.damaged_end().or(after.damaged_end())).map(|()| exit)
 }

@@ -13,7 +13,7 @@ use crate::options::threads::Threads;
 use crate::views::findings::sentence;
 use crate::views::sentences::at::{At, AtView};
 use crate::views::sentences::narrator::Narrator;
-use crate::views::state::load::{failure, require_files};
+use crate::views::state::load::{failure, require_files, require_whole};
 use clap::Args;
 use indicatif::ProgressDrawTarget;
 use kraftlog_codecs::error::DecodeError;
@@ -132,7 +132,11 @@ pub(crate) fn run(args: &HistoryArgs, out: &mut Output) -> Result<Exit, Failure>
         teller.tell_begin(REACHES_SINCE)?;
     }
     teller.flush()?;
-    read.and_then(|()| teller.end(&reader)).map(|()| Exit::SOUND)
+    read?;
+
+    teller.end(&reader)?;
+    teller.flush()?;
+    require_whole(reader.damaged_end()).map(|()| Exit::SOUND)
 }
 
 impl Teller<'_> {

@@ -92,6 +92,26 @@ fn damage_is_refused_unless_it_is_at_the_end_of_the_log_or_before_the_snapshot()
     expect(&place, &["shell", "cut", "ls"], 3, "damaged or incomplete");
 }
 
+/// `diff` said "no difference", and `history` ended with 0, although the damage hid the last changes.
+#[test]
+fn a_command_that_damage_has_cut_short_prints_what_it_has_and_fails() {
+    let place = with_log();
+    let mut bytes = place.read("log/1146.log");
+    let middle = bytes.len() / 2;
+    // Without a sound batch after the damage, the files do not show which records are missing.
+    bytes[middle..].fill(0xaa);
+    place.write("log/1146.log", &bytes);
+
+    for args in [&["shell", "log", "ls"][..], &["history", "log"], &["diff", "log", "--from", "1145"]] {
+        let ran = place.run(args).expect(3, "so the output lacks the changes from there on");
+        assert!(!ran.out.is_empty(), "{args:?}");
+    }
+
+    expect(&place, &["diff", "log", "log"], 3, "name a point before the damage");
+    expect(&place, &["shell", "log", "--at", "1145", "ls"], 0, "");
+    expect(&place, &["history", "log", "--until", "1145"], 0, "");
+}
+
 /// A log of these batches, each with its epoch and one record, in segments of three.
 fn log_of(batches: &[(i32, MetadataRecord<'_>)]) -> Place {
     let place = Place::empty();

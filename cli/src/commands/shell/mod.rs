@@ -15,7 +15,7 @@ use crate::options::point::{self, Point};
 use crate::options::secrets::SecretArgs;
 use crate::options::source::{Purpose, ReadArgs};
 use crate::options::threads::Threads;
-use crate::views::state::load::load;
+use crate::views::state::load::{load, require_whole};
 use crate::views::state::tree::Node;
 use clap::Args;
 use line::Line;
@@ -68,14 +68,19 @@ pub(crate) fn run(args: &ShellArgs, out: &mut Output) -> Result<Exit, Failure> {
 
     // The unpacked files of a backup are removed before the prompt.
     let opened = args.read.open(&[path.into()], args.at, Purpose::Show)?;
-    let image = load(&opened.sources[0], args.at, args.threads)?.image;
+    let state = load(&opened.sources[0], args.at, args.threads)?;
     drop(opened);
 
-    let mut session = Session::new(Node::root(&image, args.secrets.get()), out);
-    match line {
-        Some(line) => session.run(line).map(|()| session.exit),
-        None => read_commands(session),
-    }
+    let exit = {
+        let mut session = Session::new(Node::root(&state.image, args.secrets.get()), out);
+        match line {
+            Some(line) => session.run(line).map(|()| session.exit)?,
+            None => read_commands(session)?,
+        }
+    };
+
+    exit.after(out.flush())?;
+    require_whole(state.damaged_end()).map(|()| exit)
 }
 
 /// A pattern such as `*.log` puts its second file in the place of the command.

@@ -42,6 +42,15 @@ pub(crate) fn load(source: &Source, at: Option<Point>, threads: Threads) -> Resu
     Ok(state)
 }
 
+/// For a command that has printed its result. It fails if damage has ended the log early.
+pub(crate) fn require_whole(damaged_end: Option<&Finding>) -> Result<(), Failure> {
+    let Some(damage) = damaged_end else { return Ok(()) };
+    let text = format!("{}, so the output lacks the changes from there on", no_batch(damage));
+    let next = "use the log of another node, or a backup; or name a point before the damage";
+
+    Err(Failure::new(Exit::IO, "DamagedEnd", printable(&text)).with([next.to_owned()]))
+}
+
 /// For a name that does not exist, this has a better message than the engine.
 pub(crate) fn require_files(source: &Source) -> Result<(), Failure> {
     source.local_path().metadata().map(drop).map_err(|error| io_failure(source.path(), "open", &error))

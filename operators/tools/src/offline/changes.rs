@@ -7,7 +7,7 @@ use super::chain::{Chain, Sequence, Stop};
 use super::finding::Finding;
 use super::load::Load;
 use super::progress::{Progress, Task};
-use super::state::{Point, StateError, damage_at, image_of, time_ms};
+use super::state::{Point, StateError, damage_at, image_of, may_hide_records, time_ms};
 use super::state_files::StateFiles;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_core::{Epoch, EpochEnd, Offset, SnapshotId};
@@ -94,6 +94,7 @@ pub struct ChangeReader {
     position: Option<Provenance>,
     is_telling: bool,
     is_done: bool,
+    damaged_end: Option<Finding>,
 }
 
 type Visit<'v> = &'v mut dyn FnMut(Passage<'_>) -> ControlFlow<()>;
@@ -118,6 +119,7 @@ impl ChangeReader {
             position: None,
             is_telling: options.since.is_none(),
             is_done: false,
+            damaged_end: None,
         }
     }
 
@@ -129,6 +131,11 @@ impl ChangeReader {
     /// True if the reading has passed [`until`](ChangeOptions::until), or the visitor has ended it.
     pub fn is_done(&self) -> bool {
         self.is_done
+    }
+
+    /// The damaged batch at which the last [`read`](ChangeReader::read) has ended, as [`State::damaged_end`](super::State::damaged_end).
+    pub fn damaged_end(&self) -> Option<&Finding> {
+        self.damaged_end.as_ref().filter(|_| !self.is_done)
     }
 
     /// The offset at which a transaction begins that has not ended. Its changes were not told.
@@ -178,7 +185,10 @@ impl ChangeReader {
                     snapshots.find(|(id, _)| self.contradicts(*id) || id.end_offset > self.next_offset());
                 let (id, path) = match (next, failure.take()) {
                     (_, Some(error @ StateError::Io(_))) | (None, Some(error)) => return Err(error),
-                    (None, None) => return Ok(()),
+                    (None, None) => {
+                        self.damaged_end = damage_at(&files, self.next_offset()).filter(may_hide_records);
+                        return Ok(());
+                    }
                     // The gap says it.
                     (Some(next), Some(StateError::Missing { .. })) => next,
                     (Some(next), skipped) => {

@@ -58,6 +58,13 @@ pub struct State {
     pub split_batch: Option<Range<Offset>>,
 }
 
+impl State {
+    /// The damaged batch at which the reading has ended, so that the state may lack committed records. A torn write is no such damage.
+    pub fn damaged_end(&self) -> Option<&Finding> {
+        self.stopped_at.as_ref().filter(|finding| may_hide_records(finding))
+    }
+}
+
 /// Why there is no state.
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
@@ -229,6 +236,11 @@ pub(super) fn damage_at(files: &StateFiles, offset: Offset) -> Option<Finding> {
     let kinds = [Kind::TornTail, Kind::CorruptBatch, Kind::MisplacedBatch, Kind::WrongEpoch];
     let mut all = files.report.findings.iter().chain(&files.report.notes);
     all.find(|finding| finding.offset == Some(offset) && kinds.contains(&finding.kind)).cloned()
+}
+
+/// For a result of [`damage_at`]. What a crash has torn was never acknowledged.
+pub(super) fn may_hide_records(damage: &Finding) -> bool {
+    damage.kind != Kind::TornTail
 }
 
 async fn choose_snapshot(
