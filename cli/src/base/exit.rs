@@ -26,6 +26,9 @@ impl Exit {
     pub(crate) const LOCKED: Exit = Exit(4);
     /// The command would be unsafe.
     pub(crate) const REFUSED: Exit = Exit(5);
+    /// Nothing wrong was found, but backups could not be replayed.
+    #[cfg(feature = "backup")]
+    pub(crate) const NOT_REPLAYED: Exit = Exit(6);
 
     /// Ends the process, from any thread.
     #[cfg(feature = "observe")]

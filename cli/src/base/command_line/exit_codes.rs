@@ -45,12 +45,13 @@ fn of(command: &str) -> Option<(&'static [Meaning], &'static str)> {
                 (2, "invalid arguments, or the files do not have the state that --at names"),
                 STATE_DAMAGED,
             ],
-            "A failed command counts in a script, but not in a terminal session.",
+            "A failed command counts in a script, but not in a terminal session. If damage ends the log early, the shell shows the state \
+             before it, and exits with 3.",
         ),
         "history" => (
             &[
-                (0, "printed, even with a damaged end of the log, or a gap before a later snapshot"),
-                (3, "an I/O error, or the history ends at a record that is missing or cannot be applied"),
+                (0, "printed, even with a torn write at the end, or a gap before a later snapshot"),
+                (3, "an I/O error, or the history ends at a damaged, missing, or conflicting record"),
             ],
             STOPS_AT_CLOSED_PIPE,
         ),
@@ -61,7 +62,7 @@ fn of(command: &str) -> Option<(&'static [Meaning], &'static str)> {
                 (2, "invalid arguments, or the files do not have a state that you named"),
                 STATE_DAMAGED,
             ],
-            "A damaged end of the log only causes a warning.",
+            "If damage ends a log early, diff uses the state before it, and exits with 3. A torn write only causes a warning.",
         ),
         "dump" => (
             &[
@@ -73,9 +74,10 @@ fn of(command: &str) -> Option<(&'static [Meaning], &'static str)> {
         ),
         "verify" => (
             &[
-                (0, "the verdict is `sound`, or `not replayed`, as for a store without its key"),
-                (1, "any other verdict, or the newest record is older than --max-age"),
+                (0, "the verdict is `sound`"),
+                (1, "a verdict that names a problem, or the newest record is older than --max-age"),
                 (4, "a node is running, and --live is not given"),
+                (6, "the verdict is `not replayed`: a backup needs a key, or is in cold storage"),
             ],
             "",
         ),
@@ -92,7 +94,10 @@ fn of(command: &str) -> Option<(&'static [Meaning], &'static str)> {
         "revert" => (
             &[
                 (0, "a plan was printed, the changes were made, or there is nothing to do"),
-                (1, "with --yes: a selected change was not reverted, also if it was only held"),
+                (
+                    1,
+                    "with --yes: a selected change was not reverted or only held, or a topic stays suspended",
+                ),
                 (2, "invalid arguments or settings, access is denied, or the files lack the state of --at"),
                 (3, "an I/O error, or no leader of the quorum answers"),
                 (5, "refused: for example, the files belong to another cluster, or the plan has changed"),

@@ -37,6 +37,10 @@ pub(crate) struct VerifyArgs {
     #[cfg(feature = "backup")]
     #[arg(long, value_name = "FIRST-LAST", value_parser = gap, conflicts_with = "at")]
     pub(super) accept_gap: Vec<std::ops::Range<kraftlog_core::Offset>>,
+    /// Exit with 0 for the verdict `not replayed`: to compare only hashes without a key, or if old backups are in cold storage.
+    #[cfg(feature = "backup")]
+    #[arg(long)]
+    pub(super) accept_not_replayed: bool,
     #[command(flatten)]
     threads: Threads,
     #[command(flatten)]

@@ -11,7 +11,7 @@ use crate::options::source::Purpose;
 use crate::options::source::events::with_events;
 use crate::options::source::failure::failure;
 use crate::views::directory_failure::of_verify;
-use kraftlog_backup::{ReadError, Verification, VerifyRequest};
+use kraftlog_backup::{OverallVerdict, ReadError, StoreVerdict, Verification, VerifyRequest};
 use kraftlog_tools::verify::Target;
 use serde::Serialize;
 
@@ -37,8 +37,17 @@ pub(super) fn run(args: &VerifyArgs, nodes: Vec<Target>, out: &mut Output) -> Re
     let found = with_events(|on| sources.reader.verify(&request, &*machine, on))
         .map_err(|error| failed(error, at))?;
 
-    let exit = if found.is_sound() { Exit::SOUND } else { Exit::FINDINGS };
-    exit.after(print(&found, args, at, out).and_then(|()| out.flush()))
+    exit_of(&found, args).after(print(&found, args, at, out).and_then(|()| out.flush()))
+}
+
+fn exit_of(found: &Verification, args: &VerifyArgs) -> Exit {
+    match found.verdict() {
+        OverallVerdict::OfBackups(StoreVerdict::NotReplayed) if !args.accept_not_replayed => {
+            Exit::NOT_REPLAYED
+        }
+        _ if found.is_sound() => Exit::SOUND,
+        _ => Exit::FINDINGS,
+    }
 }
 
 fn failed(error: ReadError, at: Option<Point>) -> Failure {
@@ -70,6 +79,10 @@ fn print(
     stores::print_next_steps(&found.stores, out)?;
     if at.is_some() {
         out.line("Not checked: the other backups of the store (leave out --at).")?;
+    }
+
+    if exit_of(found, args) == Exit::NOT_REPLAYED {
+        out.line("If these backups need no replay, add --accept-not-replayed for the exit code 0.")?;
     }
 
     let verdict = found.verdict().to_string();

@@ -6,7 +6,9 @@ use super::{RECIPIENT, back_up, last_word, place, run};
 fn without_the_key_only_hashes_are_compared_and_a_wrong_key_is_named() {
     let place = place();
     let file = back_up(&place, &format!("late --to store --recipient {RECIPIENT}"));
-    run(&place, "verify store", 0, "Verdict: not replayed");
+    run(&place, "verify store", 6, "Verdict: not replayed").expect(6, "add --accept-not-replayed");
+    run(&place, "verify store --accept-not-replayed", 0, "Verdict: not replayed");
+    run(&place, "verify store --accept-not-replayed --identity other-key", 1, "Verdict: wrong key");
     run(&place, "verify store --identity other-key", 1, "Verdict: wrong key");
     run(&place, "verify store --identity other-key --identity key", 0, "Verdict: sound");
     run(&place, "restore -c F --from store --yes", 2, "--identity FILE");
@@ -111,8 +113,8 @@ fn a_store_that_was_not_replayed_is_not_called_sound_beside_a_directory() {
     back_up(&place, &format!("first --to store --recipient {RECIPIENT}"));
     back_up(&place, "second --to store");
 
-    run(&place, "verify --deep store", 0, "Verdict: not replayed");
-    run(&place, "verify --deep store second", 0, "Verdict: not replayed");
+    run(&place, "verify --deep store", 6, "Verdict: not replayed");
+    run(&place, "verify --deep store second", 6, "Verdict: not replayed");
 }
 
 #[test]

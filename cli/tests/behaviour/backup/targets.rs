@@ -126,7 +126,8 @@ fn a_line_in_cold_storage_is_reported_and_stops_nothing() {
     in_s3(&server, &place, &format!("backup second {to}"))
         .expect(0, "a new line begins")
         .expect(0, "RestoreObject");
-    let ran = in_s3(&server, &place, "verify s3://bucket/prod --max-age 1h").expect(0, "RestoreObject");
+    let ran = in_s3(&server, &place, "verify s3://bucket/prod --max-age 1h").expect(6, "RestoreObject");
+    in_s3(&server, &place, "verify s3://bucket/prod --accept-not-replayed").expect(0, "RestoreObject");
     assert!(ran.out.contains(": sound\n") && !ran.out.contains("--identity"), "{}", ran.out);
 }
 
