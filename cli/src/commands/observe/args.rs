@@ -15,17 +15,17 @@ const SHOW_SECRETS: &str = "With --print-changes: also print passwords and keys"
 
 const HELP: &str = "\
 SIGTERM, SIGHUP, and Ctrl-C stop the observer. With --backup-to, it first writes a last backup if
-there are new changes, and waits at most 20 seconds for that. A failure then causes only a warning.
-With --once, it writes only one backup, at the end, and that must succeed in each store.
+there are new changes, and waits at most 20 seconds for that.
+With --once, it writes only one backup, at the end. The last backup must succeed in each store.
 
 Exit codes:
   0  The observer was stopped, or its standard output was closed. With --once: the copy has all
      records that were committed at the last answer of the leader
-  1  With --once: --timeout or a signal came before the copy had caught up or the backup had
-     ended, or the output was not read to its end
+  1  The last backup did not end in time. With --once also: --timeout or a signal came before the
+     copy had caught up, or the output was not read to its end
   2  An argument or a setting is not valid. Or a password, a certificate, or an ACL is wrong at the
      start; once the observer has followed a leader, it only warns of these, and tries again
-  3  An I/O error. With --once, also a backup that has failed
+  3  An I/O error, or the last backup has failed
   4  Another process uses the directory
   5  The observer protects its copy: the quorum has another cluster id or another history. Or the
      directory is damaged or belongs to a Kafka node, the node id is in use, or the cluster id is

@@ -102,10 +102,13 @@ impl Changes {
         Ok(())
     }
 
-    pub(super) fn finish(mut self) {
-        if reader::will_arrive() {
+    /// Changes that stay in a pipe do not count as printed, so the next run prints them again.
+    pub(super) fn finish(mut self) -> Result<(), Failure> {
+        let has_lines = self.unstored.is_some_and(|(_, has_lines)| has_lines);
+        if !has_lines || reader::wait_for_arrival()? {
             self.store();
         }
+        Ok(())
     }
 
     fn store_if_due(&mut self) {

@@ -122,7 +122,7 @@ async fn observe(
     report.print_held(ended.as_ref().err());
     let must_back_up = matches!(ended, Ok(Ended::CaughtUp));
     let backed_up = end.last_backup(backups, must_back_up).await;
-    if let (Err(failure), false) = (&backed_up, must_back_up) {
+    if let (Err(failure), Err(_)) = (&backed_up, &ended) {
         report.warn(&format!("the last changes are only in the copy: {}", failure.sentence));
     }
     let Report { failures, other_quorum, .. } = report;
@@ -132,7 +132,7 @@ async fn observe(
         failure.sentence.extend(other.map(|address| format!(". Its leader is at {address}; check first that this one controller was not formatted by mistake")));
         failure
     });
-    let ended = ended.and_then(|ended| if must_back_up { backed_up.map(|()| ended) } else { Ok(ended) });
+    let ended = ended.and_then(|ended| backed_up.map(|()| ended));
 
     let output = end.finish(printer, ended.is_err()).await;
     let warning = match output {

@@ -186,8 +186,7 @@ fn print_all(
         }
     }
 
-    changes.into_iter().for_each(Changes::finish);
-    Ok(())
+    changes.map_or(Ok(()), Changes::finish)
 }
 
 fn draw(bar: &mut Option<ProgressBar>, Progress { done, all, unit }: Progress) {

@@ -77,3 +77,14 @@ fn once_fails_without_its_backup_and_the_printed_step_begins_a_new_line() {
     assert_eq!(run(&place, "verify store", 0, "").out.matches("/line-").count(), 2);
     expect(place.shell(&format!("{} diff copy.old-*/copy leader", env!("CARGO_BIN_EXE_kraftlog"))), 0, "");
 }
+
+/// The observer ended with 0, although no store had its last changes.
+#[test]
+fn an_observer_whose_last_backup_fails_does_not_end_with_success() {
+    let place = Place::empty();
+    let _leader = quorum(&place, "leader");
+    let (mut observer, _) = Observing::start(&place, &["-c", "F", "--backup-to", "F/store"]);
+
+    observer.wait_for_text("no backup was stored");
+    assert_eq!(observer.signal(Signal::TERM), Some(3));
+}

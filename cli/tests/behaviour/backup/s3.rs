@@ -258,6 +258,6 @@ fn silent_server(_: &Server) {
     until(|| {
         get(&address, "/metrics").contains(&format!("committed_offset {}\n", leader.log().end_offset()))
     });
-    assert_eq!(observer.signal(rustix::process::Signal::TERM), Some(0));
-    observer.wait_for("warning: the last changes are only in the copy");
+    assert_eq!(observer.signal(rustix::process::Signal::TERM), Some(1));
+    observer.wait_for("the backup did not end in time");
 }

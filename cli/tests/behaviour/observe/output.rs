@@ -257,3 +257,36 @@ fn messages_that_nobody_reads_hold_up_neither_the_changes_nor_the_end() {
         assert_eq!((ran.code, ran.out.contains("orders")), (code, has_topic));
     }
 }
+
+/// The reader had ended after the observer, with changes in its pipe, and no run printed them.
+#[cfg(target_os = "linux")]
+#[test]
+fn changes_count_as_printed_only_when_the_reader_has_taken_them_from_the_pipe() {
+    let place = Place::empty();
+    let leader = quorum(&place, "leader");
+    assert_eq!(once(&place, &[]).code, 0);
+
+    let (mut observer, status) = Observing::start(&place, &["-c", "F", "--print-changes"]);
+    observer.wait_for("caught up");
+    leader.create_topic("orders").unwrap();
+    has_fetched(&leader, &status);
+    assert_eq!(observer.signal(Signal::TERM), Some(0));
+    observer.wait_for("warning: the output was not read to its end");
+
+    let start_once = || {
+        let args = ["observe", "-c", "F", "--dir", "copy", "--once", "--print-changes"];
+        let mut observer = Observing::spawn(place.command(&args));
+        let pipe = observer.output();
+        until(|| rustix::io::ioctl_fionread(&pipe).unwrap() > 0);
+        (observer, pipe)
+    };
+
+    let (mut observer, pipe) = start_once();
+    drop(pipe);
+    assert_eq!(observer.wait(), Some(1));
+
+    let (mut observer, pipe) = start_once();
+    assert!(std::io::read_to_string(pipe).unwrap().contains("orders"));
+    assert_eq!(observer.wait(), Some(0));
+    assert_eq!(once(&place, &["--print-changes"]).out, "");
+}
