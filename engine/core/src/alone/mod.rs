@@ -200,7 +200,7 @@ fn check_config(config: &LogConfig) -> Result<(), EngineError> {
 }
 
 /// The check comes before the lock, so that the directory of a node does not even get a lock file.
-async fn create_dir(rt: &dyn Rt, path: &Path) -> Result<(), OpenError> {
+pub(crate) async fn create_dir(rt: &dyn Rt, path: &Path) -> Result<(), OpenError> {
     let path = path.to_path_buf();
     let created = on_lane(rt, Path::new("/"), move |disk| {
         Box::pin(async move {
@@ -225,7 +225,7 @@ async fn free_reserve(rt: &dyn Rt, path: &Path) -> Result<(), OpenError> {
     freed.await?.unwrap_or(Err(OpenError::LaneGone))
 }
 
-async fn open_locked(dir: MetadataDir, config: LogConfig) -> Result<(MetadataLog, OpenReport), EngineError> {
+pub(crate) async fn open_locked(dir: MetadataDir, config: LogConfig) -> Result<(MetadataLog, OpenReport), EngineError> {
     match open_and_lead(dir.clone(), config.clone()).await {
         // A crash may have left a segment without its index files.
         Err(error) if matches!(error.downcast_ref(), Some(OpenError::NoSpace { .. })) => {

@@ -7,6 +7,8 @@ mod faults;
 mod image_load;
 mod log_end;
 mod methods;
+#[cfg(feature = "sim")]
+mod simulation;
 mod snapshots;
 
 // Names, limits, and modes of files.
@@ -65,3 +67,7 @@ pub use methods::{check_replayed, read_bootstrap, replay_record, visit_legacy_bo
 pub use crate::values::error::{io_kind, with_causes};
 pub use crate::values::outcome::open_error::{VANISHED_ALONE, VANISHED_OF_NODE};
 pub use faults::{DirFault, IdentityFault, bootstrap_fault};
+
+// For the tests on a simulated machine.
+#[cfg(feature = "sim")]
+pub use simulation::open_alone_with_rt;
