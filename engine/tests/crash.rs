@@ -6,8 +6,9 @@
 
 use kraftlog_tests::crash::exhaustive::{self, Bounds, Scenario};
 use kraftlog_tests::crash::identity::{self, STORIES};
+use kraftlog_tests::crash::survival::{self, Results};
 use kraftlog_tests::crash::{Tally, Violation, cluster_id, faults, quorum, random};
-use kraftlog_tests::seeds::first_seed;
+use kraftlog_tests::seeds::{each_seed, first_seed};
 
 fn sample<T>(cases: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
     let is_all = std::env::var("KRAFTLOG_CRASHES").is_ok_and(|value| value == "all");
@@ -68,6 +69,24 @@ fn random_histories_keep_what_was_acknowledged() {
     let mut tally = Tally::default();
     let violation = sample(0..20).find_map(|history| random::history(seed, history, &mut tally));
     expect_none("random histories", &tally, violation);
+}
+
+#[test]
+fn survival_of_one_fault_keeps_each_record_or_refuses() {
+    expect_survival(survival::one_fault);
+}
+
+#[test]
+fn survival_of_a_power_cut_needs_no_repair() {
+    expect_survival(survival::power_cuts);
+}
+
+fn expect_survival(property: fn(u64, &mut Results)) {
+    let mut results = Results::default();
+    each_seed(0..6).for_each(|seed| property(seed, &mut results));
+
+    println!("{results}");
+    assert!(results.violations.is_empty(), "{}", results.violations.join("\n"));
 }
 
 /// The cases that the histories of a quorum must reach.

@@ -11,6 +11,7 @@
 //! - [`identity`]: format, start, and learning the cluster id, with crashes and faults at every step.
 //! - [`repair`]: a repair and its undo, likewise.
 //! - [`cluster_id`]: a `Member` puts the cluster id into the log or learns it, with crashes at every step.
+//! - [`survival`]: whole programs after a kill and one fault of the disk, and after power cuts with batches inside records.
 //! - [`mistakes`]: the same with an injected mistake, to prove that the tests find it.
 //!
 //! Every exploration of one node runs with operations that take no time and with operations that take time (`LATENCIES`).
@@ -45,6 +46,7 @@ pub mod random;
 #[cfg(feature = "tools")]
 pub mod repair;
 mod report;
+pub mod survival;
 mod wrong_disk;
 
 pub use report::{Tally, Violation};
