@@ -38,6 +38,7 @@ pub(crate) enum Command {
         voter: NodeDir,
     },
     Judge(JudgeCommand),
+    PowerCuts(PowerCutsCommand),
     Join(JoinCommand),
     Lead {
         config: PathBuf,
@@ -88,6 +89,15 @@ pub(crate) struct JudgeCommand {
     pub(crate) kafka: Vec<OsString>,
 }
 
+pub(crate) struct PowerCutsCommand {
+    /// For the directories that Kafka opens.
+    pub(crate) dir: PathBuf,
+    /// One history for each seed.
+    pub(crate) seeds: Range<u64>,
+    /// The command that drives Kafka's log class.
+    pub(crate) kafka: Vec<OsString>,
+}
+
 pub(crate) struct JoinCommand {
     /// The `server.properties` of the node.
     pub(crate) config: PathBuf,
@@ -100,6 +110,7 @@ const USAGE: &str = "usage: interop-node open DIR | hold DIR | histories DIR | f
     activate CONFIG | follow DIR ID LEADER-DIR LEADER-ID | diverge DIR ID VOTER-DIR VOTER-ID | \
     join PROPERTIES CONTROLLER... | compact CONFIG | \
     lead CONFIG STEP... | lead-alone CONFIG | grow CONFIG... | same-bytes DIR DIR END | \
+    power-cuts DIR FIRST..END KAFKA... | \
     judge DIR --differences FILE --seeds FIRST..END --operations COUNT -- KAFKA...";
 
 impl Command {
@@ -154,6 +165,11 @@ impl Command {
                     "follow" => Command::Follow { log, leader: other },
                     _ => Command::Diverge { log, voter: other },
                 })
+            }
+            "power-cuts" => {
+                let seeds = args.next().as_deref().and_then(range).ok_or_else(usage)?;
+                let kafka = args.map(OsString::from).collect();
+                Ok(Command::PowerCuts(PowerCutsCommand { dir, seeds, kafka }))
             }
             "judge" => {
                 let (mut differences, mut seeds, mut operations) = (None, None, None);

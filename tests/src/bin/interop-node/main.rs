@@ -20,6 +20,7 @@
 //! - `same-bytes DIR DIR END`: compares the batches of two logs up to this offset, and prints the number of equal bytes.
 //! - `judge DIR --differences FILE --seeds FIRST..END --operations COUNT -- KAFKA...`: runs random operations through
 //!   kraftlog and through Kafka's log class, which the command KAFKA drives, and compares them.
+//! - `power-cuts DIR FIRST..END KAFKA...`: lets that class open what simulated power cuts leave, with one history for each seed.
 //!
 //! Exit status: 0 success, 2 usage error, 4 directory locked by another process, 1 any other error.
 
@@ -110,6 +111,7 @@ fn run(command: &Command) -> Result<(), Box<dyn Error>> {
         Command::SameBytes { dir, other, end } => print(&lead::same_bytes([dir, other], *end)?),
         Command::Join(command) => print(&join::join(command)?),
         Command::Judge(command) => print(&judge::judge(command)?),
+        Command::PowerCuts(command) => print(&judge::power_cuts(command)?),
     }
 }
 

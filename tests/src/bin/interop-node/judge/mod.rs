@@ -11,7 +11,10 @@ mod generate;
 mod kafka;
 mod operation;
 mod ours;
+mod power_cuts;
 mod script;
+
+pub(crate) use power_cuts::power_cuts;
 
 use crate::args::JudgeCommand;
 use differences::Differences;
