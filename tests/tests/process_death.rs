@@ -7,15 +7,17 @@
 //! a killed process, so this proves the order of acknowledgements, not that of the syncs; for those see
 //! `power_cut_image.rs` and the simulated disk.
 //!
-//! `KRAFTLOG_KILLS=200` kills more often, `SEEDS=<number>` repeats a run's choices.
+//! `KRAFTLOG_KILLS=200` kills more often, `SEEDS=<number>` repeats a run's choices. `KRAFTLOG_NESTED_KILLS` is the count for
+//! the writer of `support/nested.rs`.
 
 mod support;
 
+use kraftlog::Offset;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use support::acknowledged::Acknowledged;
 use support::child::Node;
-use support::{Way, number, seed};
+use support::{Way, nested, number, seed};
 
 const KILLS_DEFAULT: u64 = 20;
 /// A directory lives through so many kills: looking for everything takes longer with each.
@@ -24,6 +26,11 @@ const KILLS_A_DIRECTORY: u64 = 25;
 #[test]
 fn node() {
     support::node::live_if_asked();
+}
+
+#[test]
+fn nested_writer() {
+    nested::write_if_asked();
 }
 
 /// Lets the node live until the moment of its death.
@@ -110,4 +117,24 @@ fn nothing_acknowledged_is_lost_when_the_node_is_killed_task_helper() {
 #[test]
 fn nothing_acknowledged_is_lost_when_the_node_is_killed_task_uring() {
     kill_again_and_again(Way::TaskUring);
+}
+
+#[test]
+fn a_log_whose_records_contain_batches_opens_after_each_kill() {
+    let kills = number("KRAFTLOG_NESTED_KILLS").unwrap_or(5);
+    let seed = seed();
+    let mut random = fastrand::Rng::with_seed(seed);
+    let dir = tempfile::tempdir().expect("a temporary directory");
+
+    let (mut start, mut torn) = (Offset::ZERO, 0);
+    for kill in 1..=kills {
+        let acknowledged = nested::kill_writer(dir.path(), &mut random);
+        assert!(acknowledged > start, "nothing was acknowledged before kill {kill}");
+
+        let context = format!("SEEDS={seed}, kill {kill}");
+        let (end, report) = nested::check_and_free(dir.path(), start, acknowledged, &context);
+        start = end;
+        torn += u64::from(report.torn_tail.is_some());
+    }
+    println!("{kills} kills, {torn} of them in the middle of a write; all {start} records were there");
 }

@@ -10,6 +10,7 @@
 pub(crate) mod acknowledged;
 pub(crate) mod child;
 pub(crate) mod loop_disk;
+pub(crate) mod nested;
 pub(crate) mod node;
 
 pub(crate) use kraftlog_tests::support::{Way, chain};
