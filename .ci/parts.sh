@@ -45,6 +45,8 @@ resource_of() { # NAME
 engine_parts() {
     part crash evening,more 6 "Power cuts in pairs of operations; injected mistakes" crashes
     part crash-short evening 6 "Every case of engine/tests/crash.rs" with KRAFTLOG_CRASHES=all optimized_test --test crash
+    part survival evening,more 5 "20,000 faults after a kill lose no record, and 20,000 power cuts need no repair" \
+        with_seeds 0..500 optimized_test --test crash survival --no-capture
     part quorums evening,more 22 "5,000 histories of three and five nodes, 3,000 with lasting faults, 2,000 with a node that is behind" crash --quorums 5000 --seed $((first_seed + 1))
     part lost-disks evening,more 4 "1,500 histories in which voters lose their disks" engine_test 500 member::lost_disks
     part appends evening,more 3 "400 histories of valid and refused appends of a leader agree with a model" \
@@ -56,6 +58,8 @@ engine_parts() {
     part careless-neighbour evening,more 1 "300 times, another program removes, replaces, moves, or truncates a file of an open log" \
         engine_test 300 careless_neighbour::
     part kills evening,more 9 "1,000 kills in each way to append" with KRAFTLOG_KILLS=1000 test_crate kraftlog-tests --test process_death
+    part nested-kills evening,more 1 "300 kills of a writer whose records of 1 MB contain batches" \
+        with KRAFTLOG_NESTED_KILLS=300 test_crate kraftlog-tests --test process_death contain_batches --no-capture
     part cluster-faults evening,more 5 "porcupine finds the example cluster linearizable under faults, and finds a planted stale read" \
         with_seeds 0.. tests/cluster/run faults
     part cluster-ports evening 5 "With 1,000 local ports, the example cluster makes 20,000 commits without an election" tests/cluster/run ports
@@ -77,6 +81,8 @@ engine_parts() {
     part fuzz-2 more 14 "Half of the fuzz targets, for two minutes each" fuzz_half 2
 
     part round-trips evening,more 13 "Kafka 4.4.0 and 4.0.2 use the files of kraftlog, and kraftlog uses theirs" interop run '*' 4.4.0 4.0.2
+    part kafka-power-cuts evening,more 1 "Kafka 4.4.0 opens 200 other directories from simulated power cuts" \
+        with_seeds 51..101 interop run log/power-cuts 4.4.0
     part round-trips-4.3.2 more 6 "The round trips with Kafka 4.3.2" interop run '*' 4.3.2
     part round-trips-4.2.2 more 5 "The round trips with Kafka 4.2.2" interop run '*' 4.2.2
     part round-trips-4.1.2 more 4 "The round trips with Kafka 4.1.2" interop run '*' 4.1.2
