@@ -38,8 +38,8 @@ async fn main() -> Result<()> {
     Ok(())
 }
 
-/// A real node sends a DescribeCluster request with endpoint type 2 to each of `config.bootstrap_servers()`. If the cluster has
-/// its id in the log, a `Loader` stores it without a request.
+/// A node that speaks Kafka's protocol sends a DescribeCluster request with endpoint type 2 to each of
+/// `config.bootstrap_servers()`. With the messages of `kraftlog::quorum`, `Member::run` learns the id by itself.
 fn answer_of_controller(cluster_id: &str) -> LearnedClusterId {
     let answer =
         ControllerAnswer { controller: "localhost:9093".to_owned(), cluster_id: cluster_id.to_owned() };

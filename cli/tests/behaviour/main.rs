@@ -47,6 +47,7 @@ mod node_states;
 mod not_understood;
 #[cfg(feature = "observe")]
 mod observe;
+mod older_copy_advice;
 mod older_log;
 mod one_verdict;
 mod open_after_loss;

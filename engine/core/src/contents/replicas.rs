@@ -125,8 +125,8 @@ struct Progress {
     has_fetched_since_announcement: bool,
     /// It was awaited at the last check already.
     is_overdue: bool,
-    /// The snapshot whose last part was the last one that it got.
-    sent_snapshot: Option<SnapshotId>,
+    /// The snapshot that the leader checks before this replica gets its first part.
+    suspect_snapshot: Option<SnapshotId>,
 }
 
 impl Report {
@@ -355,10 +355,14 @@ impl Replicas {
         self.fetched.get(&replica).is_some_and(|progress| progress.last.has_caught_up(end))
     }
 
-    /// Notes which snapshot a replica has got to its end, and returns the note before.
-    pub(crate) fn replace_sent(&mut self, replica: ReplicaKey, id: Option<SnapshotId>) -> Option<SnapshotId> {
+    /// Notes which snapshot must be checked if this replica begins it, and returns the note before.
+    pub(crate) fn replace_suspect(
+        &mut self,
+        replica: ReplicaKey,
+        id: Option<SnapshotId>,
+    ) -> Option<SnapshotId> {
         let (_, progress) = self.fetched.iter_mut().find(|(key, _)| key.names(replica))?;
-        std::mem::replace(&mut progress.sent_snapshot, id)
+        std::mem::replace(&mut progress.suspect_snapshot, id)
     }
 
     /// True if a majority of these voters could elect the next leader.

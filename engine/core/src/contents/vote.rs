@@ -20,6 +20,8 @@ pub(crate) enum Forgotten {
     /// Version 0.1.3 does not store it. This counts as `Votes` if the log has records.
     Unknown,
     Records,
+    /// A replica has proven that this only voter lacks committed records. Version 0.1.5 reads it as `Records`.
+    Commits,
 }
 
 impl Forgotten {
@@ -29,13 +31,15 @@ impl Forgotten {
             Forgotten::Votes => "votes\n",
             Forgotten::Unknown => "",
             Forgotten::Records => "records\n",
+            Forgotten::Commits => "older copy\n",
         }
     }
 
     /// The meaning of such a file with this length.
     pub(crate) fn of_file(len: u64) -> Forgotten {
         let has_len = |forgotten: &Forgotten| forgotten.text().len() as u64 == len;
-        [Forgotten::Votes, Forgotten::Unknown].into_iter().find(has_len).unwrap_or(Forgotten::Records)
+        let others = [Forgotten::Votes, Forgotten::Unknown, Forgotten::Commits];
+        others.into_iter().find(has_len).unwrap_or(Forgotten::Records)
     }
 }
 

@@ -20,6 +20,7 @@ use kraftlog_image::Image;
 use std::fmt;
 use std::pin::pin;
 use std::sync::Arc;
+use std::time::Duration;
 
 /// Follows the committed log, publishes its images, and writes snapshots when they are [due](MetadataLog::snapshot_due). The log
 /// then removes old records by its retention. Nobody has to ask for images to keep this running.
@@ -193,6 +194,12 @@ impl Loader {
     /// nothing here, unless [`write_snapshot`](Loader::write_snapshot) has asked for it.
     pub fn snapshot_failure(&self) -> Option<LoadError> {
         self.published.with(|published| published.written.clone()?.1.err())
+    }
+
+    /// When and why the last snapshot has failed, if followers wait for one.
+    pub(crate) fn failure_of_lacking_snapshot(&self) -> Option<(Duration, LoadError)> {
+        let (at, written) = self.published.with(|published| published.written.clone())?;
+        Some((at, written.err()?)).filter(|_| self.log.lacks_snapshot())
     }
 
     /// The end of the applied records, also inside a transaction, and the place of the newest image. It asks

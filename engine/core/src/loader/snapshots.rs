@@ -4,7 +4,7 @@
 //! before a batch with a Begin marker that the log has, committed or not. The log does not keep the place of a
 //! marker in its batch, but the loader sees it. If such a batch arrives later and begins with the marker, the
 //! next snapshot is due when the transaction has ended. The same holds for the one exception, a snapshot for a
-//! log that has lost all others.
+//! log that has lost all others, or cannot read a batch.
 
 use super::error::LoadError;
 use super::published::Published;
@@ -63,7 +63,8 @@ pub(super) fn is_waiting(log: &MetadataLog, published: &Published) -> bool {
 }
 
 /// Writes a snapshot whenever the log has lost its last one. Without it, no follower that is behind the log
-/// start can catch up, and this node cannot start again. Returns when the log is closed.
+/// start can catch up, and this node cannot start again. It also writes one for the followers that need a batch
+/// which the log cannot read. Returns when the log is closed.
 pub(super) async fn replace_lost(log: &MetadataLog, published: &Arc<Observed<Published>>) -> Option<()> {
     let when_ready = |Published { image, earlier_image, is_writing, .. }| {
         let image = earlier_image.unwrap_or(image);
@@ -164,7 +165,7 @@ async fn has_begin(log: &MetadataLog, offset: Offset) -> bool {
 
 async fn create(log: &MetadataLog, image: &Image) -> Result<SnapshotWriter, SnapshotWriteError> {
     let id = id_of(image);
-    if log.lacks_snapshot() {
+    if log.lacks_snapshot() && image.provenance().is_batch_end {
         return log.create_lacking_snapshot(id, image.provenance().timestamp_ms).await;
     }
 

@@ -102,7 +102,8 @@ impl MetadataLog {
     /// Answers the fetch of a follower, whose log ends at `asked`: at most `bytes_max` bytes of records from there on, but at
     /// least one batch if there is one; or where the logs differ; or the snapshot that it has to fetch first.
     /// A `bytes_max` above 8 MiB counts as 8 MiB, so the value of a request can be passed unchecked.
-    /// As in Kafka, a fetch at offset 0 gets the newest snapshot, unless that is the zero checkpoint.
+    /// As in Kafka, a fetch at offset 0 gets the newest snapshot, unless that is the zero checkpoint. So does a fetch of a batch that
+    /// cannot be read, if that snapshot has its records.
     ///
     /// The answer has a high watermark only after a record of the newest epoch of this log is committed. Until then, an
     /// earlier leader may have told a higher one, and the answer has [`FetchAnswer::NO_HIGH_WATERMARK`].
@@ -112,7 +113,7 @@ impl MetadataLog {
     ///
     /// # Errors
     /// Those of [`read`](MetadataLog::read). [`ReadError::OutOfRange`] if the follower needs a snapshot and all are lost or
-    /// damaged: write a new one.
+    /// damaged. After that, and after a damaged batch, write a new snapshot. A `Loader` does so by itself.
     ///
     /// # Cancel safety
     /// Dropping the future changes nothing.
@@ -121,6 +122,23 @@ impl MetadataLog {
     }
 
     pub(crate) async fn answer_fetch_with(
+        &self,
+        asked: EpochEnd,
+        isolation: Isolation,
+        bytes_max: usize,
+    ) -> Result<FetchAnswer, ReadError> {
+        match self.answer_from_log(asked, isolation, bytes_max).await {
+            Err(error) if error.is_unreadable() => {
+                self.shared().snapshots.note_unreadable(asked.end_offset, &error);
+
+                let newest = self.latest_snapshot().filter(|id| id.end_offset > asked.end_offset);
+                newest.map(FetchAnswer::Snapshot).ok_or(error)
+            }
+            answer => answer,
+        }
+    }
+
+    async fn answer_from_log(
         &self,
         asked: EpochEnd,
         isolation: Isolation,

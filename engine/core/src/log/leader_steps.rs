@@ -6,12 +6,14 @@ use crate::log::fetch::{FetchAnswer, validate_fetch};
 use crate::log::handle::MetadataLog;
 use crate::sync::budget::Share;
 use crate::values::election::{ReplicaKey, distinct_voters};
-use crate::values::error::QueueClosed;
-use crate::values::ids::{Epoch, Offset};
+use crate::values::error::{QueueClosed, reason};
+use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::outcome::append::AppendError;
 use crate::values::outcome::read::{Isolation, ReadError};
 use crate::values::position::{EpochEnd, Validity};
+use crate::values::target::target;
 use bytes::Bytes;
+use kraftlog_io::IoError;
 use std::sync::Arc;
 
 impl MetadataLog {
@@ -174,6 +176,15 @@ impl MetadataLog {
             }
         }
         self.answer_fetch_with(asked, Isolation::Committed, bytes_max).await
+    }
+
+    /// The disk cannot read this snapshot. The log stops offering it, so that the loader writes another one if needed.
+    pub(crate) fn give_up_snapshot(&self, id: SnapshotId, cause: &IoError) {
+        let snapshots = &self.shared().snapshots;
+        if let Some(file) = snapshots.file_of(id) {
+            tracing::warn!(target: target!(), %cause, reason = reason(cause), "a snapshot that cannot be read is not used any more");
+            snapshots.forget(file);
+        }
     }
 
     /// For a follower whose log is a prefix of this one.

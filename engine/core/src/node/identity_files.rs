@@ -225,7 +225,9 @@ impl IdentityFiles {
 /// The id, if all sources agree and it can be stored.
 fn reported_id(learned: &LearnedClusterId) -> Result<&str, LearnError> {
     let id = match learned {
-        LearnedClusterId::Record { cluster_id, .. } => cluster_id,
+        LearnedClusterId::Record { cluster_id, .. } | LearnedClusterId::Fetch { cluster_id, .. } => {
+            cluster_id
+        }
         LearnedClusterId::Answers(answers) => {
             let first = answers.first().ok_or(LearnError::NoAnswer)?;
             if let Some(other) = answers.iter().find(|answer| answer.cluster_id != first.cluster_id) {

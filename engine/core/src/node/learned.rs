@@ -1,6 +1,6 @@
 //! A cluster id that a node learned, and who reports it.
 
-use crate::values::ids::Offset;
+use crate::values::ids::{NodeId, Offset};
 use std::fmt;
 
 /// A cluster id, and who reports it. Log messages and errors name the source.
@@ -18,6 +18,14 @@ pub enum LearnedClusterId {
     /// The answers of controllers to DescribeCluster requests with endpoint type 2. Every Kafka 4.x controller answers
     /// them, also a node that does not know its cluster.
     Answers(Vec<ControllerAnswer>),
+    /// The answer to a fetch. A `Member` learns from it by itself.
+    #[non_exhaustive]
+    Fetch {
+        /// The id in the answer.
+        cluster_id: String,
+        /// The node that has answered.
+        from: NodeId,
+    },
 }
 
 /// The answer of one controller to a DescribeCluster request.
@@ -34,6 +42,7 @@ impl fmt::Display for LearnedClusterId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             LearnedClusterId::Record { offset, .. } => write!(f, "the ClusterIdRecord at offset {offset}"),
+            LearnedClusterId::Fetch { from, .. } => write!(f, "node {from}"),
             LearnedClusterId::Answers(answers) => {
                 let controllers: Vec<&str> =
                     answers.iter().map(|answer| answer.controller.as_str()).collect();

@@ -15,7 +15,8 @@ pub(super) const KEYS: [&str; 5] =
 
 /// The timers of `Member::run`, with Kafka's defaults. Give each node the same ones.
 ///
-/// No timer decides about safety. With wrong times, a quorum is only slow, or finds no leader.
+/// With wrong times, a quorum is only slow, or finds no leader. One time matters for safety: a voter that may replace a
+/// lost disk waits until older messages are gone. That wait is five request timeouts, but at most 8 s more than one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Timers {
@@ -76,6 +77,12 @@ impl Timers {
     #[cfg(feature = "loader")]
     pub(crate) fn check_period(&self) -> Duration {
         self.fetch_timeout * 3 / 2
+    }
+
+    /// No message is expected to arrive later than this. A request can still arrive after its sender has given up.
+    #[cfg(feature = "loader")]
+    pub(crate) fn message_lifetime(&self) -> Duration {
+        self.request_timeout + Duration::from_secs(8).min(self.request_timeout * 4)
     }
 }
 

@@ -22,6 +22,10 @@ pub(super) struct Contact {
     pub(super) pre_voted: Option<(NodeId, Epoch, Duration)>,
     /// A node has refused this one because of its static voters.
     pub(super) has_met_other_voter_set: bool,
+    /// A replica that has proven that this node is an older copy.
+    pub(super) newer_replica: Option<NodeId>,
+    /// The time of the last failed snapshot because of which this node has stepped down.
+    pub(super) snapshot_failed_at: Option<Duration>,
     /// The newest epoch that this node has begun to store because another one has named it.
     pub(super) newest_epoch: Epoch,
     /// The addresses that a leader has sent with its announcement.

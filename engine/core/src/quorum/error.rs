@@ -263,6 +263,37 @@ pub enum QuorumError {
         "the closure of a `write` has called its own leadership, which has changed nothing; use the image and the records that the closure gets"
     )]
     InsideWrite,
+    #[error(
+        "this node is the only voter, and lacks committed records that {} has, so it does not lead any more, also after a restart\n  \
+         likely cause: its directory is an older copy, or was formatted again or truncated\n  \
+         next step: stop this node. If you have its newest directory, replace the whole directory by that one.\n    \
+         If the quorum has more voters by now, treat this node as one that has lost its disk.\n    \
+         Otherwise copy the metadata directory of that replica to COPY, and run:\n      \
+         kraftlog restore -c CONFIG --from COPY\n    \
+         To give up those records instead, stop each replica that has them, move its __cluster_metadata-0 out of its\n    \
+         log directories, and then remove {}",
+        replica.map_or("a replica".to_owned(), |replica| format!("node {replica}")),
+        mark.display()
+    )]
+    #[non_exhaustive]
+    OlderCopy {
+        /// The node whose fetch has proven it. It is not known after a restart.
+        replica: Option<NodeId>,
+        /// The file that keeps this node from leading.
+        mark: PathBuf,
+    },
+    #[error(
+        "this node has stopped leading epoch {epoch}, because it cannot read the records from offset {offset} on, which node {node} needs, and cannot write a snapshot in their place; check its disk, and run `kraftlog verify` on its directory"
+    )]
+    #[non_exhaustive]
+    LeaderCannotServe {
+        epoch: Epoch,
+        node: NodeId,
+        offset: Offset,
+        /// Why the snapshot was not written.
+        #[source]
+        cause: Arc<EngineError>,
+    },
 }
 
 impl QuorumError {
@@ -274,6 +305,7 @@ impl QuorumError {
             | E::NoMajority { .. }
             | E::HandingOver { .. }
             | E::LeaderCannotStore { .. }
+            | E::LeaderCannotServe { .. }
             | E::MajorityCannotStore { .. } => ErrorKind::LeadershipEnded,
             E::OutcomeUnknown { .. } => ErrorKind::OutcomeUnknown,
             E::Failed { error, .. } => error.kind(),
@@ -311,6 +343,7 @@ impl QuorumError {
             | E::OtherCluster { .. }
             | E::LeaderLacksCommitted { .. }
             | E::LostLog { .. }
+            | E::OlderCopy { .. }
             | E::OtherVoterSet { .. }
             | E::IsBroker { .. }
             | E::OtherQuorum { .. }

@@ -47,6 +47,8 @@ pub(super) struct Inner {
     /// How often `run` appends a NoOpRecord as an idle leader, if it does.
     pub(super) no_op_interval: Option<Duration>,
     pub(super) fetch_limits: FetchLimits,
+    /// By the monotonic clock of the log.
+    pub(super) opened_at: Duration,
     pub(super) cluster_id: ClusterId,
     /// Weak, because it holds the locks of the directories.
     pub(super) identity: Weak<IdentityFiles>,
@@ -107,6 +109,7 @@ impl Member {
             timers: config.timers().unwrap_or_default(),
             no_op_interval,
             fetch_limits: config.fetch_limits(),
+            opened_at: log.rt().monotonic(),
             config,
             cluster_id: node.cluster_id().clone(),
             identity: Arc::downgrade(&node.identity_files()),
@@ -277,8 +280,8 @@ impl Member {
             return false;
         }
 
-        // An only voter is new only after a format. It may be the first voter of that quorum, formatted as before.
-        self.is_only_voter() && !self.is_new_voter()
+        // An only voter that is new after a format may be the first voter of that quorum, formatted as before.
+        self.is_only_voter() && (!self.is_new_voter() || self.is_older_copy())
     }
 
     pub(super) fn other_voters(&self) -> Vec<ReplicaKey> {

@@ -195,6 +195,8 @@ impl FetchReply {
 #[must_use = "the sender of the request needs this answer"]
 pub struct Answer<R, T = ()> {
     /// The request. If your network does not send it back, it must pair each answer with exactly the request that has caused it.
+    /// The answer to a fetch without a [cluster id](Cluster::id) has the id of the node that answers there, so
+    /// send that back if nodes start without a format.
     pub request: R,
     /// The node that answers. Kafka's responses lack this field, so there it is the node at the other end of
     /// the connection, or -1 for a bootstrap server.

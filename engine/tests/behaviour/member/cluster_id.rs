@@ -9,12 +9,14 @@ use kraftlog::bootstrap::ReplayedState;
 use kraftlog::codecs::features::{METADATA_VERSION, MetadataVersion};
 use kraftlog::codecs::metadata::*;
 use kraftlog::format::{CheckpointTimes, zero_checkpoint};
+use kraftlog::io::sim::Latency;
 use kraftlog::loader::Loader;
 use kraftlog::node::{ControllerAnswer, LearnError, LearnedClusterId, Node, StartError, StartOptions};
 use kraftlog::prelude::*;
 use kraftlog::quorum::QuorumError;
 use kraftlog::{LogConfig, MetadataLog};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 const OTHER: &str = "ZTVjNmE4ZDktN2YxMC00Yg";
 const LEVEL: MetadataVersion = MetadataVersion::WITH_CLUSTER_ID;
@@ -23,8 +25,10 @@ on_every_backend! {
     fn a_node_becomes_a_voter_only_with_an_id_and_then_leads_without_a_restart(place: &Place) {
         let (one, two) = (dynamic(place, 1, 1), unformatted(place, 2));
         place.run(async {
-            let leadership = lead(&one, &[&two]).await;
-            let refused = retry(add(&leadership, &one, &two).await);
+            let leadership = lead(&one, &[]).await;
+            fetch_without_id(&one, &two).await;
+            let added = leadership.add_voter(two.key(), two.endpoints());
+            let refused = retry(join(added, fetch_without_id(&one, &two)).await.0);
             assert!(matches!(refused, QuorumError::NoClusterId { node: NodeId(2), .. }), "{refused}");
             assert!(matches!(refusal(try_campaign(&two, &[&one]).await), QuorumError::NotAVoter { .. }));
 
@@ -47,12 +51,14 @@ on_every_backend! {
             let first = leadership.upgrade_to_cluster_id_record().unwrap();
             let second = leadership.upgrade_to_cluster_id_record().unwrap();
 
-            fetch_in_turn(&one, &[&new]).await;
+            fetch_without_id(&one, &new).await;
             new.loader().caught_up().await.unwrap();
             assert_eq!(new.cluster_id().get(), None);
             assert!(second.committed().now_or_never().is_none());
 
-            assert_eq!(&*while_fetching(&one, &[&two, &new], new.cluster_id().wait()).await, CLUSTER);
+            fetch_in_turn(&one, &[&two]).await;
+            fetch_without_id(&one, &new).await;
+            assert_eq!(&*new.cluster_id().wait().await, CLUSTER);
             assert_eq!(first.committed().await.unwrap(), second.committed().await.unwrap());
 
             add(&leadership, &one, &new).await.unwrap();
@@ -82,13 +88,78 @@ on_every_backend! {
             place.run(async {
                 let leadership = lead(&one, &[]).await;
                 add_topic(&leadership, "c").await;
-                catch_up(&one, &new).await;
+                fetch_without_id(&one, &new).await;
 
                 assert_eq!(topics(&new).await, ["a", "b", "c"]);
                 assert!(new.loader().loaded_snapshot().is_some());
             });
             assert_eq!(restart(place, new).cluster_id().get().as_deref(), Some(CLUSTER));
         }
+    }
+}
+
+// "My controller was formatted again. The broker, which had never been formatted, then had topics of both clusters."
+#[test]
+fn an_unformatted_node_stores_the_id_before_any_record_and_follows_no_other_cluster() {
+    run_on_sim(|place| {
+        let (own, faults) = place.faulty();
+        let (one, other, new) =
+            (voter(place, 1, 1), of_other_cluster(place), start(&own, observer_config(&own, 2)));
+        place.run(async {
+            let _leaderships = (lead(&one, &[]).await, lead(&other, &[]).await);
+            let late = ask(&other, &new.follower(), 1 << 20).await;
+
+            faults.full.store(true, Ordering::SeqCst);
+            assert_eq!(fetch_once(&one, &new).await.unwrap_err().kind(), ErrorKind::Retry);
+            faults.full.store(false, Ordering::SeqCst);
+            assert!(matches!(
+                refusal(new.follower().apply(late.clone()).await),
+                QuorumError::OtherCluster { .. }
+            ));
+            assert_eq!((new.cluster_id().get(), new.election()), (None, Election::default()));
+
+            fetch_once(&one, &new).await.unwrap();
+            assert!(own.read_text(&own.path().join("meta.properties")).contains(CLUSTER));
+            assert_eq!(new.ends().end, Offset::ZERO);
+
+            catch_up(&one, &new).await;
+            assert!(matches!(refusal(new.follower().apply(late).await), QuorumError::OtherCluster { .. }));
+        });
+
+        let new = restart(place, new);
+        assert!(matches!(refusal(place.run(fetch_once(&other, &new))), QuorumError::OtherCluster { .. }));
+    });
+}
+
+#[test]
+fn a_log_that_was_fetched_without_an_id_takes_only_that_of_a_leader_that_continues_it() {
+    for needs_snapshot in [false, true] {
+        let place = &Place::simulated(1, Latency::Between(1, 20));
+        let (one, other, old) = (voter(place, 1, 1), of_other_cluster(place), unformatted(place, 2));
+        place.run(async {
+            let (leadership, _other) = (lead(&one, &[]).await, lead(&other, &[]).await);
+            add_topic(&leadership, "a").await;
+            fetch_without_id(&one, &old).await;
+
+            // With that id, its longer log would also prove that the other voter is an older copy.
+            for _ in 0..2 {
+                assert!(matches!(
+                    refusal(fetch_once(&other, &old).await),
+                    QuorumError::LeaderLacksCommitted { .. }
+                ));
+            }
+            assert!(old.cluster_id().get().is_none() && other.leadership().is_some());
+
+            add_topic(&leadership, "b").await;
+            if needs_snapshot {
+                compact(&one).await;
+            }
+            let (mut follower, end) = (old.follower(), old.ends().end);
+            while old.ends().end == end {
+                follower.apply(ask(&one, &follower, 1 << 20).await).await.unwrap();
+            }
+            assert_eq!(old.cluster_id().get().as_deref(), Some(CLUSTER));
+        });
     }
 }
 
@@ -166,19 +237,23 @@ fn a_voter_that_an_older_leader_has_added_without_an_id_still_votes_and_leads() 
     run_on_sim(|place| {
         let (one, two) = (dynamic(place, 1, 1), unformatted(place, 2));
         place.run(async {
-            let leadership = lead(&one, &[&two]).await;
+            let leadership = lead(&one, &[]).await;
+            fetch_without_id(&one, &two).await;
 
             // This request passes the check that version 0.1.3 did not have.
             let request =
                 FetchRequest { cluster: cluster(Some(CLUSTER)), ..two.follower().request().unwrap() };
             let added = leadership.add_voter(two.key(), two.endpoints());
             let _ = join(added, one.answer_fetch(request, async {})).await.0.unwrap();
-            catch_up(&one, &two).await;
+            fetch_without_id(&one, &two).await;
         });
 
         let two = restart(place, two);
         place.run(async {
-            drop(lead(&one, &[&two]).await);
+            let leadership = elect(&one, &[&two]).await;
+            fetch_without_id(&one, &two).await;
+            drop(leadership);
+
             let leadership = lead(&two, &[&one]).await;
             assert!(matches!(
                 retry(leadership.upgrade_to_cluster_id_record()),
@@ -255,6 +330,23 @@ fn observer_config(place: &Place, id: i32) -> NodeConfig {
 
 fn unformatted(place: &Place, id: i32) -> Member {
     start(place, observer_config(&place.another(), id))
+}
+
+fn of_other_cluster(place: &Place) -> Member {
+    let place = place.another();
+    formatted(&place, FormatRequest::new(static_config(&place, 1, 1), OTHER))
+}
+
+/// Catches up with a leader that sends each request back as it came, as version 0.1.5 and Kafka's protocol do.
+async fn fetch_without_id(leader: &Member, node: &Member) {
+    leader.unchecked_log().flush().await.unwrap();
+    let mut follower = node.follower();
+
+    for _ in 0..10 {
+        let request = follower.request().unwrap();
+        let answer = leader.answer_fetch(request.clone(), async {}).await.unwrap();
+        follower.apply(Answer { request, ..answer }).await.unwrap();
+    }
 }
 
 fn start_node(place: &Place, config: NodeConfig) -> Result<Node, StartError> {

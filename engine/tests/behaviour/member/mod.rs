@@ -14,6 +14,7 @@ mod lost_log;
 mod new_voters;
 pub(crate) mod nodes;
 mod old_clusters;
+mod older_copy;
 mod own_registration;
 mod refused_records;
 mod restarts;

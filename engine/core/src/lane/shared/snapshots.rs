@@ -9,9 +9,10 @@ use crate::lane::shared::snapshot_ops::{BulkOp, ServeOp, WriterId};
 use crate::sync::queue::Queue;
 use crate::sync::running::start_once;
 use crate::sync::{AtomicU64, Mutex, Ordering};
-use crate::values::error::ErrorKind;
-use crate::values::ids::SnapshotId;
+use crate::values::error::{ErrorKind, reason};
+use crate::values::ids::{Offset, SnapshotId};
 use crate::values::outcome::delete::FETCHED_WITHIN;
+use crate::values::outcome::read::ReadError;
 use crate::values::snapshot::fault::SnapshotError;
 use crate::values::snapshot::write_error::SnapshotWriteError;
 use crate::values::target::target;
@@ -44,6 +45,8 @@ pub(crate) struct Snapshots {
     newest_with_records: Mutex<Option<SnapshotId>>,
     /// Calls of `free_before` take turns, so each other snapshot writer is one of the program.
     pub(crate) freeing: futures_util::lock::Mutex<()>,
+    /// The offset after the last committed record that a follower has needed, and that could not be read.
+    unreadable_end: Mutex<Offset>,
 }
 
 /// The length of a snapshot without records and voters: its header batch and its footer batch.
@@ -83,6 +86,7 @@ impl Snapshots {
             fetched: Mutex::new(BTreeMap::new()),
             losses: Mutex::new(BTreeMap::new()),
             damage: Mutex::new(BTreeMap::new()),
+            unreadable_end: Mutex::new(Offset::ZERO),
         }
     }
 
@@ -152,6 +156,30 @@ impl Snapshots {
             self.forget(file);
             self.damage.lock().insert(file.id, error.clone());
         }
+    }
+
+    /// A follower needs the batch at this offset, and the log cannot read it. A snapshot can take its place
+    /// once it is committed.
+    pub(crate) fn note_unreadable(&self, offset: Offset, error: &ReadError) {
+        if offset >= self.contents.view().high_watermark {
+            return;
+        }
+        {
+            let mut end = self.unreadable_end.lock();
+            if offset < *end {
+                return;
+            }
+            *end = offset + 1;
+        }
+
+        tracing::warn!(target: target!(), %error, reason = reason(error), "a batch cannot be read, so followers get a snapshot in its place");
+        self.contents.wake_all();
+    }
+
+    /// A snapshot that ends before this offset does not help each follower.
+    #[cfg(feature = "loader")]
+    pub(crate) fn unreadable_end(&self) -> Offset {
+        *self.unreadable_end.lock()
     }
 
     /// The newest snapshot, if it is damaged and has not been replaced.

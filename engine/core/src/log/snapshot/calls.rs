@@ -48,26 +48,32 @@ impl MetadataLog {
         self.create_planned(id, self.plan_snapshot(id)).await
     }
 
-    /// True if the log has lost each snapshot of the records before its start.
+    /// True if no snapshot has the records that a follower cannot get from the log: those before its start, and
+    /// a batch that cannot be read.
     #[cfg(feature = "loader")]
     pub(crate) fn lacks_snapshot(&self) -> bool {
         let extent = self.shared().contents.with(|contents| contents.extent());
-        extent.latest_snapshot.map_or(Offset::ZERO, |id| id.end_offset) < extent.start
+        let needed_end = extent.start.max(self.shared().snapshots.unreadable_end());
+        extent.latest_snapshot.map_or(Offset::ZERO, |id| id.end_offset) < needed_end
     }
 
     /// For the loader's image, if the log [lacks a snapshot](MetadataLog::lacks_snapshot). The next commit may
     /// need a follower that waits for this one. So it may also end directly before a transaction, or at the
-    /// log start. There, the log has no batch with the time for the header.
+    /// log start. The header gets the time of the image if the log has no last batch, or cannot read it.
     #[cfg(feature = "loader")]
     pub(crate) async fn create_lacking_snapshot(
         &self,
         id: SnapshotId,
-        time_at_start_ms: i64,
+        image_time_ms: i64,
     ) -> Result<SnapshotWriter, SnapshotWriteError> {
         let plan = async {
             self.wait_durable(id.end_offset).await?;
             let is_at_start = id.end_offset == self.start_offset();
-            let timestamp = if is_at_start { time_at_start_ms } else { self.check_end(id).await? };
+            let checked = if is_at_start { Ok(image_time_ms) } else { self.check_end(id).await };
+            let timestamp = match checked {
+                Err(SnapshotWriteError::Read { cause, .. }) if cause.is_unreadable() => image_time_ms,
+                checked => checked?,
+            };
             Ok((self.head_of(id, timestamp)?, None))
         };
         self.create_planned(id, plan).await

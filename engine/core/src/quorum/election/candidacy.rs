@@ -34,6 +34,7 @@ impl Member {
     /// [`QuorumError::LostLog`] if it is the only voter, and a partition in its log directories proves that its log has lost records.
     /// A partition whose deletion the log no longer has looks the same. Only then move it away.
     /// This check reads the log, so it can also fail as a replay does.
+    /// [`QuorumError::OlderCopy`] if it is the only voter, and the fetch of a replica has proven such a loss.
     ///
     /// # Cancel safety
     /// The node may be in the next epoch, but does not lead it.
@@ -130,6 +131,8 @@ impl Member {
 
     /// No other voter could keep this node from leading without the records of its cluster.
     async fn check_may_lead_alone(&self) -> Result<(), EngineError> {
+        self.check_is_no_older_copy().await?;
+
         // It has met other voters, and its log may lack the records that have added them.
         if self.log().new_voter_mark().is_some() {
             return Err(self.new_voter_error().into());

@@ -6,17 +6,21 @@
 //!
 //! The leader that brings it up to date must not be one that it has deposed with a forgotten vote. So a new
 //! voter says in its fetches that it is one, and the leader first hears the others again
-//! (`Replicas::confirm_for_new`). Both rules assume that no message from before the loss arrives any more.
+//! (`Replicas::confirm_for_new`). That assumes that no message from before the loss arrives any more. So in
+//! `run`, a voter that has lost its records first stays silent for some time. It need not wait in the first
+//! election of a cluster, because its vote there ends the state.
 //!
 //! In epoch 0, the empty directory shows that the voter is new. In a later epoch, the file of
 //! `lane/log_lane/new_voter.rs` does.
 
 use crate::contents::vote::{Forgotten, NewVoterMark};
+use crate::quorum::error::QuorumError;
 use crate::quorum::member::Member;
 use crate::quorum::messages::{Refusal, VoteRequest};
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::vote::QuorumWriteError;
 use crate::values::position::EpochEnd;
+use std::time::Duration;
 
 impl Member {
     /// True from the format of a controller until it has voted in the first election of its cluster, has
@@ -25,7 +29,11 @@ impl Member {
     /// It may replace a lost disk. So it counts only in an election in which all voters take part. A voter
     /// with records also becomes new if it starts with a missing or
     /// [outdated](crate::OpenReport::outdated_vote) `quorum-state`, unless it is the only voter. A format
-    /// does not make an only static voter new.
+    /// does not make an only static voter new, but the proof that it is an [older copy](QuorumError::OlderCopy) does.
+    ///
+    /// If a formatted voter finds a leader that it has not elected, [`run`](Member::run) sends its first fetch only ten
+    /// seconds after the start, with the default [timers](crate::node::Timers). By then, the messages from before the loss of its
+    /// disk have arrived or timed out. A loop of your own must wait as long.
     #[doc(alias("recovering replica", "amnesia"))]
     pub fn is_new_voter(&self) -> bool {
         self.forgotten().is_some()
@@ -47,7 +55,28 @@ impl Member {
     /// True if this node cannot know whether a candidate with this log has all committed records. An empty
     /// candidate that all voters accept lacks none.
     pub(super) fn abstains(&self, candidate: EpochEnd) -> bool {
-        self.forgotten() == Some(Forgotten::Records) && candidate.end_offset > Offset::ZERO
+        self.forgotten() >= Some(Forgotten::Records) && candidate.end_offset > Offset::ZERO
+    }
+
+    /// How long this node must still wait before it fetches from a leader. A vote or a fetch from before the loss
+    /// of its disk may still be on its way, and count for the wrong leader.
+    pub(in crate::quorum) fn silence_left(&self) -> Option<Duration> {
+        // A voter that has fetched records has waited before. Of two voters, each leader knows of its successor.
+        let is_empty =
+            self.log().new_voter_mark() == Some(Forgotten::Records) && self.ends().end == Offset::ZERO;
+        if !is_empty || self.is_static_voter_among(2) {
+            return None;
+        }
+
+        // A voter of a dynamic quorum that has lost only its log hears from the leader that it is one.
+        let is_told =
+            matches!(self.obstacle(), Some(QuorumError::NotServed { refusal: Refusal::Unconfirmed, .. }));
+        if !self.is_voter() && !is_told {
+            return None;
+        }
+
+        let end = self.inner.opened_at + self.inner.timers.message_lifetime();
+        end.checked_sub(self.log().rt().monotonic()).filter(|left| !left.is_zero())
     }
 
     /// To be called at the start.

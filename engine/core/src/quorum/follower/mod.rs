@@ -62,7 +62,7 @@ impl Follower {
     }
 
     /// Does what the answer asks for. Records, a truncation, or a complete snapshot are durable on return. A late or repeated answer does not
-    /// change the records.
+    /// change the records. A node without a [cluster id](Member::cluster_id) first stores that of the answer.
     ///
     /// Returns true if the current leader has served the request: restart your timer, and send the next one. After false, pause for a moment.
     /// If the leader has refused it, [`Member::obstacle`] says why.
@@ -80,6 +80,7 @@ impl Follower {
             return Err(QuorumError::OtherRequest { node: self.member.id() }.into());
         }
         self.member.admit_sender(&answer)?;
+        self.member.join_cluster_of(&answer).await?;
         self.member.learn_from_own_cluster(&answer).await?;
         self.note_refusal(&answer);
         self.check_is_not_ahead(&answer)?;

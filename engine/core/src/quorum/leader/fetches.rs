@@ -20,6 +20,7 @@ use crate::values::ids::{Offset, SnapshotId};
 use crate::values::snapshot::fault::SnapshotError;
 use crate::values::snapshot::transfer::SnapshotBytes;
 use futures_util::future::{Either, select};
+use kraftlog_io::IoErrorKind;
 use std::cmp::Ordering;
 use std::pin::pin;
 use std::sync::Arc;
@@ -39,16 +40,38 @@ impl Member {
     /// If there are no new records and no new high watermark, the answer waits for them until `timer` ends. Kafka waits for 500 ms. With
     /// `async {}`, it does not wait. An observer that is far behind also waits for its turn, and gets no records if `timer` ends first.
     ///
+    /// If the request names no cluster, the one in the answer has the [id](Member::cluster_id) of this node.
+    ///
+    /// In the place of a batch that the leader cannot read, the follower gets a snapshot, which the loader writes if needed. If that
+    /// fails, and another voter has the batch, the leadership ends. An only voter stops leading for good if the fetch proves that it runs on
+    /// an [older copy](crate::quorum::QuorumError::OlderCopy) of its directory.
+    ///
     /// # Errors
-    /// The log is closed, or could not be read. Send no answer then.
+    /// The log is closed, or could not be read and has no such snapshot yet. Send no answer then.
     pub async fn answer_fetch(
+        &self,
+        request: FetchRequest,
+        timer: impl Future<Output = ()>,
+    ) -> Result<Answer<FetchRequest, FetchReply>, EngineError> {
+        let mut answer = self.decide_fetch(request, timer).await?;
+        if answer.request.cluster.id.is_none() {
+            answer.request.cluster.id = self.cluster_id().get();
+        }
+        Ok(answer)
+    }
+
+    async fn decide_fetch(
         &self,
         request: FetchRequest,
         timer: impl Future<Output = ()>,
     ) -> Result<Answer<FetchRequest, FetchReply>, EngineError> {
         self.log().check_writable()?;
         let election = self.election();
-        if let Err(refusal) = self.check_fetch(&request, election) {
+        let checked = self.check_fetch(&request, election);
+        if let Ok(()) | Err(Refusal::UnknownEpoch) = checked {
+            self.stop_if_older_copy(&request, election.epoch).await;
+        }
+        if let Err(refusal) = checked {
             if refusal == Refusal::OldEpoch {
                 let (replica, now) = (request.replica, self.log().now());
                 self.log().with_replicas(election.epoch, |all, voters| all.note_probe(voters, replica, now));
@@ -58,6 +81,9 @@ impl Member {
 
         let term = Term { log: self.log().clone(), epoch: election.epoch };
         let served = serve(&term, &request, timer).await;
+        if served.is_err() {
+            self.step_down_without_snapshot(&request, election.epoch);
+        }
 
         // After the end of the term, another leader may have changed what was read.
         match term.check() {
@@ -112,7 +138,12 @@ async fn serve(
 
     let reply = match request.wanted {
         Wanted::Records { position, .. } if has_turn => {
-            FetchReply::Log(log.answer_replica(request.replica, position, request.bytes_max).await?)
+            let answer = log.answer_replica(request.replica, position, request.bytes_max).await?;
+            if let (FetchAnswer::Snapshot(id), true) = (&answer, is_prefix) {
+                // This disk has damaged a batch, and a follower of Kafka stores a snapshot without a check.
+                term.with_replicas(|all, _| all.replace_suspect(request.replica, Some(*id)))?;
+            }
+            FetchReply::Log(answer)
         }
         Wanted::Records { .. } => FetchReply::Log(log.answer_without_records()),
         Wanted::Snapshot { id, position } => {
@@ -121,6 +152,10 @@ async fn serve(
             {
                 Err(SnapshotError::Unknown { .. }) => return Ok(Err(Refusal::SnapshotNotFound)),
                 Err(SnapshotError::PositionOutOfRange { .. }) => return Ok(Err(Refusal::PositionOutOfRange)),
+                Err(SnapshotError::Io(cause)) if cause.kind() == IoErrorKind::Failed => {
+                    log.give_up_snapshot(id, &cause);
+                    return Err(SnapshotError::Io(cause).into());
+                }
                 part => FetchReply::Snapshot(part?),
             }
         }
@@ -179,16 +214,17 @@ async fn snapshot_part(
     position: u64,
     bytes_max: usize,
 ) -> Result<SnapshotBytes, SnapshotError> {
-    let replace_sent = |sent| term.log.with_replicas(term.epoch, |all, _| all.replace_sent(replica, sent))?;
+    let replace_suspect =
+        |suspect| term.log.with_replicas(term.epoch, |all, _| all.replace_suspect(replica, suspect))?;
 
-    if position == 0 && replace_sent(None) == Some(id) {
+    if position == 0 && replace_suspect(None) == Some(id) {
         let mut reader = term.log.open_snapshot(id).await?;
         while reader.next_batch().await?.is_some() {}
     }
 
     let part = term.log.snapshot_bytes(id, position, bytes_max).await?;
     if position + part.bytes.len() as u64 == part.len {
-        replace_sent(Some(id));
+        replace_suspect(Some(id));
     }
     Ok(part)
 }

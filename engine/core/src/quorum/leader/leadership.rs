@@ -33,7 +33,8 @@ use std::sync::Arc;
 /// majority of the voters, together with a record of this epoch.
 ///
 /// It ends when the node hears of a newer epoch, when a queued append fails, with [`resign`](Leadership::resign) or a failed
-/// [check](Leadership::check_quorum) of its majority, and **when the last clone is dropped**. Its calls then fail with
+/// [check](Leadership::check_quorum) of its majority, when it [must not or cannot serve](Member::answer_fetch) a
+/// replica, and **when the last clone is dropped**. Its calls then fail with
 /// [`ErrorKind::LeadershipEnded`](crate::ErrorKind::LeadershipEnded).
 #[derive(Clone)]
 #[must_use = "a leadership that is dropped ends"]
@@ -76,6 +77,14 @@ impl Member {
     pub(crate) fn lasting_leadership(&self) -> Option<Leadership> {
         let inner = self.inner.news.view().leadership.upgrade()?;
         inner.term.check().is_ok().then(|| Leadership { inner, member: self.clone() })
+    }
+
+    /// Ends the leadership of this epoch, also while its campaign has not returned it yet.
+    pub(in crate::quorum) fn step_down(&self, epoch: Epoch, reason: QuorumError) {
+        match self.lasting_leadership().filter(|leadership| leadership.epoch() == epoch) {
+            Some(leadership) => drop(leadership.step_down(reason)),
+            None => Term { log: self.log().clone(), epoch }.end_because(&reason.to_string()),
+        }
     }
 }
 

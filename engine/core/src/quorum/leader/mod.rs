@@ -13,6 +13,7 @@ mod quorum_check;
 mod reads;
 mod room;
 mod term;
+mod unreadable;
 mod upgrades;
 mod voter_changes;
 pub(super) mod writes;

@@ -15,6 +15,7 @@ use crate::sync::backoff::Backoff;
 use crate::sync::turn::let_others_run;
 use crate::values::ids::{Epoch, Leader, Offset};
 use crate::values::position::EpochEnd;
+use crate::values::target::target;
 use futures_util::future::{FutureExt, select_all};
 use std::future::pending;
 use std::time::Duration;
@@ -34,6 +35,7 @@ pub(super) async fn follow(context: &Context<impl Calls>) -> EngineError {
                 let_others_run().await;
                 let peer =
                     if let Some(peer) = source.take() { peer } else { find_leader(context).await?.peer };
+                keep_silent(context).await;
 
                 if first_of(fetch(context, &mut follower, &mut link, &peer), keep_contact(context)).await? {
                     context.note_leader_heard();
@@ -48,6 +50,21 @@ pub(super) async fn follow(context: &Context<impl Calls>) -> EngineError {
         if let Err(error) = first_of(changed, fetches).await {
             return error;
         }
+    }
+}
+
+/// A voter that may replace a lost disk lets the messages from before the loss pass. It cannot win an election, so
+/// it does not campaign meanwhile.
+async fn keep_silent(context: &Context<impl Calls>) {
+    let member = &context.member;
+    if let Some(left) = member.silence_left() {
+        tracing::info!(target: target!(), node = member.id().0, wait_ms = left.as_millis(), "this voter may replace a lost disk, so it waits before its first fetch");
+    }
+
+    while let Some(left) = member.silence_left() {
+        context.note_leader_heard();
+        context.sleep(left.min(context.timers.fetch_wait())).await;
+        let_others_run().await;
     }
 }
 

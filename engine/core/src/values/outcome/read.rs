@@ -139,6 +139,11 @@ impl ReadError {
     pub(crate) fn is_damage(&self) -> bool {
         matches!(self, ReadError::CorruptBatch { .. } | ReadError::WrongEpoch { .. })
     }
+
+    /// True if another try is not likely to help, as after damage or `EIO`.
+    pub(crate) fn is_unreadable(&self) -> bool {
+        self.is_damage() || matches!(self, ReadError::Io(cause) if io_kind(cause) != ErrorKind::Retry)
+    }
 }
 
 impl From<QueueClosed> for ReadError {

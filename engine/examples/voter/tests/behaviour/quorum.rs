@@ -36,6 +36,8 @@ fn a_voter_with_a_new_disk_says_when_it_is_up_to_date() {
     std::fs::remove_dir_all(quorum.path(node, "data")).unwrap();
     format_blocking(&quorum.format_request(node)).unwrap();
 
+    // The voter first waits for five of these.
+    quorum.configure(node, "controller.quorum.request.timeout.ms=1000");
     quorum.start(node, &[]);
     eventually(|| quorum.output(node).contains("\nis up to date\n").then_some(()));
 }

@@ -200,6 +200,6 @@ fn a_first_voter_that_is_formatted_as_before_finds_its_leader_instead_of_leading
 
     let _leadership = quorum.place.run(lead(&quorum.nodes[1], &[&quorum.nodes[2]]));
     quorum.nodes[0] = dynamic(&quorum.place, 1, 1);
-    quorum.run(quorum.sleep(5000));
+    quorum.run(quorum.sleep(15_000));
     assert_eq!(quorum.nodes[0].voters().len(), 3);
 }

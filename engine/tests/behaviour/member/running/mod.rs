@@ -1,8 +1,10 @@
 //! Members that run their loop with Kafka's timers, on simulated disks and links that can be slow.
 
+mod damage;
 mod elections;
 mod growth;
 mod links;
+mod lost_disk;
 mod metrics_and_events;
 mod no_ops;
 mod outages;
@@ -20,7 +22,7 @@ use futures_util::future::{Either, join_all, select};
 use kraftlog::FetchAnswer;
 use kraftlog::io::error::Result as IoResult;
 use kraftlog::io::sim::Latency;
-use kraftlog::io::{BoxFuture, Op, Rt};
+use kraftlog::io::{BoxFuture, IoError, Op, Rt};
 use kraftlog::prelude::*;
 use kraftlog::quorum::{MemberBuilder, Peer, QuorumError, Request, Response};
 use std::cell::{Cell, RefCell};
@@ -68,13 +70,19 @@ type Rule = dyn FnMut(usize, usize, &Request) -> bool;
 struct SlowDisk {
     rt: Arc<dyn Rt>,
     delay: Mutex<Delay>,
+    /// The end of the names of the files that cannot be read, or nothing.
+    unreadable: Mutex<&'static str>,
 }
 
 impl Running {
     pub(super) fn new(seed: u64, voters: i32) -> Running {
         let place = Place::simulated(seed, Latency::Between(1, 20));
         let start = |id| {
-            let disk = Arc::new(SlowDisk { rt: Arc::clone(&place.rt), delay: Mutex::default() });
+            let disk = Arc::new(SlowDisk {
+                rt: Arc::clone(&place.rt),
+                delay: Mutex::default(),
+                unreadable: Mutex::default(),
+            });
             (voter(&disk.under(&place), id, voters), disk)
         };
 
@@ -131,6 +139,12 @@ impl Running {
 
     pub(super) fn delay(&self, at: usize, delay: Delay) {
         *self.disks[at].delay.lock().unwrap() = delay;
+    }
+
+    /// Each read of a file whose name has this end fails with `EIO`. A snapshot is read before it gets its name,
+    /// so with `.part` none is written.
+    fn fail_files(&self, at: usize, name_end: &'static str) {
+        *self.disks[at].unreadable.lock().unwrap() = name_end;
     }
 
     /// Appends until one topic is committed, and returns the index of that leader.
@@ -243,6 +257,11 @@ impl SlowDisk {
 
 impl Layer for SlowDisk {
     async fn before(&self, op: Op, path: &Path) -> IoResult<()> {
+        let name_end = *self.unreadable.lock().unwrap();
+        if op == Op::Read && !name_end.is_empty() && path.to_string_lossy().ends_with(name_end) {
+            return Err(IoError::new(op, path, std::io::Error::from_raw_os_error(5)));
+        }
+
         let Delay { name, sync_ms: ms } = *self.delay.lock().unwrap();
         if ms > 0 && matches!(op, Op::Sync | Op::SyncDir) && path.to_string_lossy().contains(name) {
             // No two disks are equally slow.

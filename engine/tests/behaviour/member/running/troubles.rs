@@ -43,6 +43,8 @@ fn a_new_voter_with_a_slow_disk_is_heard_during_its_writes_and_catches_up_under_
     let quorum = Running::new(1, 3);
     drop(quorum.place.run(lead(&quorum.nodes[0], &[&quorum.nodes[1]])));
     quorum.delay(2, Delay { name: ".log", sync_ms: 4000 });
+    // A formatted voter sends no fetch for this long.
+    quorum.place.run(quorum.sleep(10_000));
 
     quorum.run(async {
         let (_, leadership) = quorum.settled().await;
