@@ -87,7 +87,7 @@ impl MetadataCopy {
         event
     }
 
-    /// Makes the high watermark durable. The log does so only every 30 seconds, and after a crash a quorum that has lost records could
+    /// Makes the high watermark durable. The log does so only after its appends, and after a crash a quorum that has lost records could
     /// then remove them from the copy as if they were not committed.
     pub(crate) async fn record_committed(&mut self) -> Result<(), ObserveError> {
         let committed = self.log.high_watermark();

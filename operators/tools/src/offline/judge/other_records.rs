@@ -16,7 +16,7 @@ pub(super) const RECORDS_OF_KRAFT: &str = "records of KRaft";
 pub(crate) const OTHER_RECORDS: &str = "the checksums are right, but the records are not Kafka's. If a program keeps its own \
     records here, keep the files, and open them only with that program. If you expect a KRaft node, check the path, and which \
     disk is mounted";
-/// A program removes a torn write also where the stricter rule of the tools sees damage. So its open comes before a backup.
+/// The program's open removes a torn write, so it comes before a backup.
 const WITH_ITS_PROGRAM: &str = "`kraftlog repair` does not change a log whose records are not Kafka's. Keep a copy of the \
     directory, and open it with its program, which recovers from a crash. If the program cannot read it, give the program a \
     backup in a new directory";
