@@ -225,7 +225,10 @@ async fn free_reserve(rt: &dyn Rt, path: &Path) -> Result<(), OpenError> {
     freed.await?.unwrap_or(Err(OpenError::LaneGone))
 }
 
-pub(crate) async fn open_locked(dir: MetadataDir, config: LogConfig) -> Result<(MetadataLog, OpenReport), EngineError> {
+pub(crate) async fn open_locked(
+    dir: MetadataDir,
+    config: LogConfig,
+) -> Result<(MetadataLog, OpenReport), EngineError> {
     match open_and_lead(dir.clone(), config.clone()).await {
         // A crash may have left a segment without its index files.
         Err(error) if matches!(error.downcast_ref(), Some(OpenError::NoSpace { .. })) => {

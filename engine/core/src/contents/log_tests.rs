@@ -219,7 +219,7 @@ fn compare(contents: &mut Contents, plain: &Plain) {
             assert_eq!((recent[0].start.0, recent[0].next.0), (batch.base, batch.next));
         }
     }
-    let last = contents.state(false, 0, 0).last.map(|last| LastBatch { crc: 0, ..last });
+    let last = contents.state(false, 0).last.map(|last| LastBatch { crc: 0, ..last });
     assert_eq!(last, plain.last_before(end));
 }
 
