@@ -51,13 +51,13 @@ fn assert_refused<T>(refused: Result<T, SnapshotWriteError>) {
 }
 
 on_every_backend! {
-    fn a_checkpoint_is_written_verified_synced_made_read_only_renamed_and_its_name_synced(place: &Place) {
+    fn a_checkpoint_is_written_verified_synced_renamed_and_its_name_synced(place: &Place) {
         let (log, trace) = traced(place);
         snapshot(&log).unwrap();
         let mut steps = trace.steps();
         let data = steps.iter().position(|step| step == "read part").unwrap();
         let written: Vec<String> = steps.drain(..data).collect();
-        assert_eq!(written[0], "create part 600");
+        assert_eq!(written[0], "create part 440");
         // At most 256 KiB are only in the page cache: each piece of the megabyte is written out before the next.
         let (pieces, outs) = ("write part", "write out part");
         assert!(written[1..].iter().all(|step| step == pieces || step == outs), "{written:?}");
@@ -68,7 +68,7 @@ on_every_backend! {
     }
 
     fn a_failure_before_the_rename_leaves_no_file_and_the_next_try_works(place: &Place) {
-        for step in ["create", "write", "read", "mode", "rename"] {
+        for step in ["create", "write", "read", "rename"] {
             let place = place.another();
             let (log, trace) = traced(&place);
             trace.fail(step, EIO);

@@ -117,6 +117,7 @@ impl LogLane {
                 self.shared.metrics.writes.durable(begun, now);
                 self.shared.fastest_commit.add(u64::try_from(spent.as_nanos()).unwrap_or(u64::MAX));
                 self.patience.synced(spent);
+                self.state_file.appended(group.bytes as u64, spent, now);
                 if self.changes_quorum(group) {
                     self.shared.report_voters(VoterSource::Record);
                     // The group is durable, also if this fences the log.
@@ -324,7 +325,6 @@ impl LogLane {
 
     /// Tells the callers of a group that it is durable, in order.
     fn answer(&mut self, group: Group, now: Duration) {
-        self.state_file.appended(group.bytes as u64, now);
         let metrics = &self.shared.metrics;
         Metrics::add(&metrics.groups_committed, 1);
         Metrics::add(&metrics.bytes_appended, group.bytes as u64);

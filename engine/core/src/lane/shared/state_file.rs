@@ -24,20 +24,17 @@ const BYTES_SINCE_MAX: u64 = 64 << 20;
 #[derive(Debug, Default)]
 pub(crate) struct StateFile {
     pub(crate) announced: Announced,
-    /// `None` if the file has all appends.
-    due: Option<Due>,
+    /// When the first append that the file lacks became durable.
+    lags_since: Option<Duration>,
     bytes_since: u64,
     /// When the last append became durable.
     pub(crate) appended_at: Duration,
+    /// How long the last group took to become durable.
+    group_took: Duration,
     /// How long the last replacement took.
     took: Duration,
-}
-
-/// The earlier of these times counts.
-#[derive(Debug, Clone, Copy)]
-struct Due {
-    if_idle: Duration,
-    if_busy: Duration,
+    /// The end of the pause after a failure.
+    not_before: Duration,
 }
 
 /// What the file says about the next groups.
@@ -51,29 +48,31 @@ pub(crate) struct Announced {
 
 impl StateFile {
     /// A group has become durable.
-    pub(crate) fn appended(&mut self, bytes: u64, now: Duration) {
-        let if_busy = match self.due {
-            Some(due) => due.if_busy,
-            None => now + self.took.saturating_mul(PART_OF_TIME).clamp(DELAY, DELAY_MAX),
-        };
-        self.due = Some(Due { if_idle: now + DELAY, if_busy });
+    pub(crate) fn appended(&mut self, bytes: u64, took: Duration, now: Duration) {
+        self.lags_since.get_or_insert(now);
         self.bytes_since += bytes;
-        self.appended_at = now;
+        (self.appended_at, self.group_took) = (now, took);
     }
 
     /// The file has all appends.
     pub(crate) fn replaced(&mut self, took: Duration) {
-        (self.due, self.bytes_since, self.took) = (None, 0, took);
+        (self.lags_since, self.bytes_since) = (None, 0);
+        (self.took, self.not_before) = (took, Duration::ZERO);
     }
 
     /// A replacement has failed. It is not tried again after each commit.
     pub(crate) fn try_later(&mut self, now: Duration) {
-        self.due = Some(Due { if_idle: now + DELAY_MAX, if_busy: now + DELAY_MAX });
-        self.bytes_since = 0;
+        self.lags_since.get_or_insert(now);
+        (self.bytes_since, self.not_before) = (0, now + DELAY_MAX);
     }
 
+    /// `None` if the file has all appends.
     pub(crate) fn due_at(&self) -> Option<Duration> {
-        self.due.map(|due| due.if_idle.min(due.if_busy))
+        // A replacement has two syncs, and the disk may have become slow since the last one.
+        let cost = self.took.max(self.group_took.saturating_mul(2));
+        let if_busy = self.lags_since? + cost.saturating_mul(PART_OF_TIME).clamp(DELAY, DELAY_MAX);
+        let if_idle = self.appended_at + DELAY;
+        Some(if_idle.min(if_busy).max(self.not_before))
     }
 
     pub(crate) fn is_due(&self, now: Duration) -> bool {
