@@ -26,6 +26,8 @@ struct Batches<'b, 'o> {
     printer: &'b mut Printer<'o>,
     path: &'b DumpPath,
     records: Records,
+    /// Whether the file is a segment of a topic, whose text is no secret of the cluster. `None` until its first value decides.
+    is_of_topic: Option<bool>,
     scratch: Vec<u8>,
     /// Offset of the last record that was shown.
     last_offset: Option<i64>,
@@ -41,13 +43,27 @@ pub(super) fn dump(
     file: File,
     is_active: bool,
 ) -> Result<(), Failure> {
-    let records = match (printer.options.records, kind) {
-        (Records::MetadataOrText, Kind::Log(_)) => by_directory(path).unwrap_or(Records::Metadata),
-        (Records::MetadataOrText, _) => Records::Metadata,
-        (records, _) => records,
+    let of_directory = if matches!(kind, Kind::Log(_)) { by_directory(path) } else { None };
+    let records = match printer.options.records {
+        Records::MetadataOrText => of_directory.unwrap_or(Records::Metadata),
+        records => records,
     };
-    Batches { printer, path, records, scratch: Vec::new(), last_offset: None, has_gap: false, is_active }
-        .file(kind, file)
+
+    let is_of_topic = match of_directory {
+        Some(Records::MetadataOrText) => None,
+        records => Some(records == Some(Records::Text)),
+    };
+    Batches {
+        printer,
+        path,
+        records,
+        is_of_topic,
+        scratch: Vec::new(),
+        last_offset: None,
+        has_gap: false,
+        is_active,
+    }
+    .file(kind, file)
 }
 
 /// What the directory of a segment says about its records. The name alone proves nothing: a copy can be in `backup-1`.
@@ -271,7 +287,8 @@ impl Batches<'_, '_> {
 
         let mut content = self.content(header, general);
         let secrets = self.printer.options.secrets;
-        if secrets == Secrets::Hidden {
+        let shows_text = self.is_of_topic == Some(true) && !self.printer.options.hides_all;
+        if secrets == Secrets::Hidden && !(shows_text && matches!(content, Content::Text)) {
             self.printer.has_hidden |= content.hide_secrets();
         }
 
@@ -293,15 +310,17 @@ impl Batches<'_, '_> {
     }
 
     fn content<'r>(&mut self, header: &BatchHeader, general: &GeneralRecord<'r>) -> Content<'r> {
+        if header.is_control() {
+            return Content::of(header, &general.record);
+        }
+
+        let is_of_topic = *self
+            .is_of_topic
+            .get_or_insert_with(|| matches!(Content::of(header, &general.record), Content::Bad(..)));
         match self.records {
-            Records::Text if !header.is_control() => Content::Text,
-            Records::WithoutPayload if !header.is_control() => Content::NotShown,
-            Records::MetadataOrText if !header.is_control() => {
-                // The first value decides for the whole file.
-                let is_text = matches!(Content::of(header, &general.record), Content::Bad(..));
-                self.records = if is_text { Records::Text } else { Records::Metadata };
-                self.content(header, general)
-            }
+            Records::Text => Content::Text,
+            Records::MetadataOrText if is_of_topic => Content::Text,
+            Records::WithoutPayload => Content::NotShown,
             _ => Content::of(header, &general.record),
         }
     }

@@ -66,7 +66,7 @@ pub(crate) struct DumpArgs {
     index: bool,
     #[command(flatten)]
     secrets: SecretArgs,
-    /// Leave out passwords, keys, and all values that are not decoded, which is the default, and print no note about it.
+    /// Also leave out the keys and values of topics, and print no note about hidden values.
     #[arg(long, conflicts_with = "show_secrets")]
     hide_secrets: bool,
     #[command(flatten)]
@@ -88,7 +88,7 @@ struct KafkaArgs {
     /// are refused, and so is each decoder class other than StringDecoder.
     #[arg(long)]
     cluster_metadata_decoder: bool,
-    /// Show keys and values as text. This needs --show-secrets, because any of them may be a secret.
+    /// Show keys and values as text. Outside of the directory of a topic's partition, this needs --show-secrets.
     #[arg(long)]
     print_data_log: bool,
     /// Show the records, without keys and values.
@@ -156,7 +156,7 @@ pub(crate) fn run(args: &DumpArgs, out: &mut Output) -> Result<Exit, Failure> {
         like_kafka: !kafka.files.is_empty(),
         records: kafka.records(),
         secrets: args.secrets.get(),
-        notes_hidden: !args.hide_secrets,
+        hides_all: args.hide_secrets,
         payload_only: kafka.skip_record_metadata,
         // For Kafka, its default value means no limit.
         bytes_max: kafka.max_bytes.filter(|&bytes| bytes != i32::MAX as u64),

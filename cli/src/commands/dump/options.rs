@@ -19,8 +19,8 @@ pub(crate) struct Options {
     /// True to leave out offset, time, and sizes of a record in the text.
     pub(crate) payload_only: bool,
     pub(crate) secrets: Secrets,
-    /// True to say at the end that values were hidden.
-    pub(crate) notes_hidden: bool,
+    /// True to hide the text of topics, too, and to print no note about hidden values.
+    pub(crate) hides_all: bool,
     /// Number of bytes to read from each file with batches.
     pub(crate) bytes_max: Option<u64>,
 }

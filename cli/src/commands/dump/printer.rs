@@ -58,7 +58,7 @@ impl<'o> Printer<'o> {
     /// Writes the rest of the output and returns the exit status.
     pub(super) fn finish(mut self) -> Result<Exit, Failure> {
         self.flush()?;
-        if self.has_hidden && self.options.notes_hidden {
+        if self.has_hidden && !self.options.hides_all {
             say("note: secrets and values that are not decoded were left out; --show-secrets prints them");
         }
 
