@@ -142,7 +142,9 @@ fn advice(cause: &io::Error) -> Option<&'static str> {
         io::ErrorKind::ReadOnlyFilesystem => {
             Some("mount the file system for writing, or use another directory")
         }
-        io::ErrorKind::PermissionDenied => Some("run the command as the user that owns the directory"),
+        io::ErrorKind::PermissionDenied => {
+            Some("run the command as the user that owns the directory, or as one of its group")
+        }
         io::ErrorKind::NotADirectory => Some("a part of this path is a file; name a directory"),
         _ => None,
     }

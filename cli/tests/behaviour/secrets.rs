@@ -36,7 +36,7 @@ const READERS: &[&str] = &[
     "verify d1 d2 --deep",
     "shell d1 tree /image",
     "history d1",
-    "diff before copy",
+    "diff earlier copy",
     "dump d1",
     "dump d1 --hide-secrets",
     "dump d1 --print-data-log",
@@ -48,6 +48,7 @@ const READERS: &[&str] = &[
     "revert earlier -c F --broker-config listener.name.tls.ssl.keystore.password",
     "repair -c c2 --from d1 --yes",
     "restore -c lost --from d1 --yes",
+    "restore -c lost-too --from store --older-copy store --yes",
 ];
 /// These read no node.
 const OTHER_COMMANDS: [&str; 7] =
@@ -168,7 +169,8 @@ impl Search {
 
     fn run(&mut self, place: &Place, args: &[&str]) {
         let ran = place.run(args);
-        assert_eq!(ran.code, 0, "{args:?}: {}{}", ran.out, ran.err);
+        let has_differences = args[0] == "diff" && !ran.out.is_empty();
+        assert_eq!(ran.code, i32::from(has_differences), "{args:?}: {}{}", ran.out, ran.err);
         self.text(&args.join(" "), &(ran.out + &ran.err));
     }
 
@@ -274,6 +276,7 @@ impl Search {
 
         for (format, restored) in [("--output=human", "restored-a"), ("--output=json", "restored-b")] {
             place.write("lost", DYNAMIC.replace("d1", restored));
+            place.write("lost-too", DYNAMIC.replace("d1", &format!("{restored}-from-store")));
 
             for line in READERS {
                 if line.starts_with("repair") {
@@ -295,6 +298,11 @@ impl Search {
         let mut with_secret = Vec::new();
 
         for (name, (mode, bytes)) in place.tree() {
+            // Kafka's own files in a restored folder will be readable for all.
+            if name.starts_with("restored") && name.ends_with("__cluster_metadata-0") && mode & 0o007 != 0 {
+                self.found.insert(format!("{name} with the mode {mode:o}"));
+            }
+
             let bytes = bytes.unwrap_or_default();
             if has_secret(&String::from_utf8_lossy(&bytes)) || name.ends_with(".tar.gz") {
                 if mode & 0o007 != 0 {

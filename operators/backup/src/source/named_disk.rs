@@ -114,6 +114,10 @@ impl Disk for NamedDisk {
         self.write(Op::SetMode, path, || self.disk.set_owner(path, owner))
     }
 
+    fn exclude_others<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<()>> {
+        self.write(Op::SetMode, path, || self.disk.exclude_others(path))
+    }
+
     fn create_dir<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<()>> {
         self.write(Op::CreateDir, path, || self.disk.create_dir(path))
     }
