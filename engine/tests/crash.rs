@@ -87,6 +87,9 @@ fn expect_survival(property: fn(u64, &mut Results)) {
 
     println!("{results}");
     assert!(results.violations.is_empty(), "{}", results.violations.join("\n"));
+
+    let (passed, exempt) = results.passed_and_exempt();
+    assert!(exempt * 20 < passed, "too few cases have tested something");
 }
 
 /// The cases that the histories of a quorum must reach.

@@ -92,7 +92,7 @@ impl Ownership {
     }
 }
 
-/// Takes all permissions from [other users](OTHERS). The other bits stay, also set-group-id. Links are followed.
+/// Removes all permissions of [other users](OTHERS). The other bits stay, also set-group-id. Links are followed.
 pub(crate) fn exclude_others(path: &Path) -> std::io::Result<()> {
     let mode = path.metadata()?.mode();
     if mode & OTHERS == 0 {

@@ -127,7 +127,7 @@ pub trait Disk: Send + Sync {
         Box::pin(async { Ok(()) })
     }
 
-    /// Takes all permissions for `path` from those users who are neither its owner nor in its group. Links are followed. This is not
+    /// Removes all permissions for `path` of those users who are neither its owner nor in its group. Links are followed. This is not
     /// durable. The default does nothing.
     fn exclude_others<'a>(&'a self, _path: &'a Path) -> BoxFuture<'a, Result<()>> {
         Box::pin(async { Ok(()) })

@@ -58,6 +58,9 @@ fn set_node(place: &Place, partitions: usize, log: Option<usize>) {
     }
     if HISTORY[partitions].1 {
         place.shell("cp -r orders-0 d").expect(0, "");
+    } else {
+        // Kafka removes the offsets of a partition that has moved away.
+        place.shell(r"for file in d/*-offset-checkpoint; do printf '0\n0\n' >$file; done").expect(0, "");
     }
 }
 

@@ -42,6 +42,16 @@ fn lead_for_broker(quorum: &Quorum) -> usize {
 }
 
 #[test]
+fn no_command_calls_the_stopped_voter_sound() {
+    let (quorum, _) = stopped_voter();
+
+    for command in ["verify", "check-start"] {
+        quorum.place.run(&[command, "-c", "c1"]).expect(1, "kraftlog restore -c CONFIG --from COPY");
+    }
+    quorum.place.run(&["check-start", "-c", "c1", "--for", "kafka"]).expect(1, "kraftlog.new-voter");
+}
+
+#[test]
 fn the_newest_directory_leads_again() {
     let (quorum, _) = stopped_voter();
     quorum.place.shell("mv d1 older && mv newest d1").expect(0, "");

@@ -227,7 +227,8 @@ fn a_partition_in_another_log_directory_shows_that_the_whole_log_is_lost() {
     let quorum = node_with_copies();
     let place = &quorum.place;
     add_log_dir(&quorum);
-    place.shell("rm -r d1/__cluster_metadata-0").expect(0, "");
+    // Kafka writes no file that shows the loss.
+    place.shell("rm -r d1/__cluster_metadata-0 d1/kraftlog.has-log").expect(0, "");
     place.run(&["verify", "-c", "c1"]).expect(0, "");
 
     add_partition_in(&quorum, "data", "a-0");

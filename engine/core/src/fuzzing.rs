@@ -11,5 +11,5 @@ pub fn state(bytes: &[u8]) {
     let Ok(state) = State::decode(bytes) else { return };
     let again = State::decode(state.encode().as_bytes());
     assert_eq!(again.as_ref(), Ok(&state), "what was written can be read");
-    let _ = state.durable_epoch_at(state.committed);
+    let _ = state.epoch_of_batch(state.committed);
 }

@@ -116,12 +116,12 @@ pub(super) fn has_warning(check_start: &Said) -> bool {
     about_damage(&check_start.json["warnings"]).any(|warning| counts(&warning["name"]))
 }
 
-/// Some captures also lack a last in-sync replica. That problem would hide whether `check-start` finds the damage of a round.
+/// Some captures also lack an only replica, or the last one in sync. These problems would hide whether `check-start` finds the damage of a round.
 fn without_missing_partitions(mut check_start: Said) -> Said {
     if let Some(Value::Array(problems)) = check_start.json.get_mut("problems")
-        && let Some(index) = problems.iter().position(|problem| problem["name"] == "PartitionsMissing")
+        && problems.iter().any(|problem| problem["name"] == "PartitionsMissing")
     {
-        problems.remove(index);
+        problems.retain(|problem| problem["name"] != "PartitionsMissing");
         if problems.is_empty() && check_start.code == 1 {
             check_start.code = 0;
         }

@@ -123,9 +123,9 @@ fn no_setting_deletes_until_the_printed_command_gives_back_those_of_the_copy() {
         .iter()
         .find(|step| step["title"].as_str().unwrap().starts_with("End the suspension"));
     let (_, by_brokers) = end.unwrap()["text"][0].as_str().unwrap().split_once("if needed: ").unwrap();
-    let calls = succeeded(super::script::with_kafka_tools(&cluster, by_brokers));
+    let ran = super::script::with_kafka_tools(&cluster, by_brokers).expect(1, "stay suspended: late;");
     assert_eq!(
-        calls,
+        ran.out,
         "--topic orders --add-config cleanup.policy=[compact,delete],retention.ms=1000 --delete-config unclean.leader.election.enable,retention.bytes\n\
          --topic late --delete-config unclean.leader.election.enable\n"
     );

@@ -359,7 +359,8 @@ fn a_last_segment_without_a_valid_batch_gets_the_marker_and_later_files_are_take
                 .write(&format!("{replica}/00000000000000000009.log"), batch(9, 0, b"after the torn end"));
         }
         let files = || {
-            Vec::from_iter(cluster.place.tree().into_iter().filter(|(path, _)| path.starts_with("11a/pay-0")))
+            let tree = cluster.place.tree().into_iter().map(|(path, (_, bytes))| (path, bytes));
+            Vec::from_iter(tree.filter(|(path, _)| path.starts_with("11a/pay-0")))
         };
         let before = files();
 

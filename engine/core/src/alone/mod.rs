@@ -5,18 +5,18 @@
 //!
 //! An open creates the directory, and begins an epoch. A removal publishes an empty snapshot, unless the program has snapshots of
 //! its own, and then removes what is before it. A crash between these two steps leaves the old records in the log.
-//! A step that finds the disk full is repeated with the space of the reserve (`lane/log_lane/reserve.rs`).
+//! A step that finds the disk full is repeated with the space of the spare file (`lane/log_lane/spare.rs`).
 //!
 //! The caller's thread runs this module. It locks the contents to set one flag, and removals wait for their turn.
 
 use crate::error::EngineError;
 use crate::files::dir::{DirError, MetadataDir, check_path};
-use crate::files::reserve::release_reserve;
-use crate::lane::shared::ops::LogOp;
+use crate::files::spare::release_spare;
+use crate::lane::shared::ops::{Lend, LogOp};
 use crate::log::handle::MetadataLog;
+use crate::log::loan::Loan;
 use crate::recover::decide::decision::recorded_voters;
 use crate::sync::on_lane::on_lane;
-use crate::sync::oneshot::oneshot;
 use crate::values::config::{LogConfig, Role};
 use crate::values::error::ErrorKind;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
@@ -65,8 +65,8 @@ impl MetadataLog {
         let dir = match MetadataDir::open(path, BackendChoice::Auto).await {
             // The lock file does not exist, so no log is open here.
             Err(DirError::Lock(LockError::Io(cause))) if cause.kind() == IoErrorKind::NoSpace => {
-                free_reserve(&*rt, path).await?;
-                return open_with_reserve(MetadataDir::open(path, BackendChoice::Auto).await?, config).await;
+                free_spare(&*rt, path).await?;
+                return open_with_spare(MetadataDir::open(path, BackendChoice::Auto).await?, config).await;
             }
             dir => dir?,
         };
@@ -79,9 +79,9 @@ impl MetadataLog {
     /// On return, the removal is durable.
     ///
     /// The records of one append stay or go together, and only durable ones go. So the log may start below `offset`.
-    /// A file is removed when all its records are; the last segment always stays.
+    /// A file is removed when all its records are. The last segment stays, unless it is larger than the free space.
     ///
-    /// It works on a full disk, too: the log keeps 1 MiB for that.
+    /// It works on a full disk, too: the log keeps 1 MiB for that, and for a snapshot of yours.
     ///
     /// If you keep a state in [snapshots](Self::create_snapshot), this frees only up to the newest one at or before `offset`, also while you
     /// write your first one. Otherwise an empty snapshot takes the place of the records.
@@ -100,15 +100,20 @@ impl MetadataLog {
         let offset = offset.min(self.durable_end());
         let _turn = self.shared().snapshots.freeing.lock().await;
 
-        let loan = Loan(self);
         let mut freed = self.free_up_to(offset).await;
         if freed.as_ref().is_err_and(lacks_space_for_snapshot) {
-            loan.borrow().await?;
+            let _loan = Loan::begin(self, Lend::Always).await;
             freed = self.free_up_to(offset).await;
         }
 
-        loan.end().await;
+        self.refill_spare().await;
         freed
+    }
+
+    /// Takes free space before another program does. If the log is closed or fenced, its next call says so.
+    async fn refill_spare(&self) {
+        let _ = self.shared().log_queue.push(LogOp::RefillSpare);
+        let _ = self.flush().await;
     }
 
     async fn free_up_to(&self, offset: Offset) -> Result<Offset, EngineError> {
@@ -123,7 +128,7 @@ impl MetadataLog {
     }
 
     async fn replace_by_snapshot(&self, offset: Offset) -> Result<Offset, EngineError> {
-        let has_state = self.shared().snapshots.newest_with_records().is_some();
+        let has_state = self.shared().own_snapshot().is_some();
         if !has_state && let Some(id) = self.last_batch_end(offset).await? {
             let written = async { self.create_snapshot(id).await?.freeze().await };
             match written.await {
@@ -161,31 +166,6 @@ impl MetadataLog {
     }
 }
 
-/// The use of the reserve. Its drop gives the space back to the log, also if the future of a call is dropped.
-struct Loan<'a>(&'a MetadataLog);
-
-impl Loan<'_> {
-    async fn borrow(&self) -> Result<(), DeleteError> {
-        let (shared, (answer, lent)) = (self.0.shared(), oneshot());
-        shared.log_queue.push(LogOp::LendReserve { answer })?;
-        shared.answer(lent).await?.map_err(|cause| shared.fenced_or(DeleteError::Io(cause)))
-    }
-
-    /// Waits until the log has taken the space back. If it is closed or fenced, its next call says so.
-    async fn end(self) {
-        let log = self.0;
-        drop(self);
-        let _ = log.flush().await;
-    }
-}
-
-impl Drop for Loan<'_> {
-    fn drop(&mut self) {
-        // If the log is closed, the first append after the next open takes the space.
-        let _ = self.0.shared().log_queue.push(LogOp::TakeReserveBack);
-    }
-}
-
 fn lacks_space_for_snapshot(error: &EngineError) -> bool {
     matches!(error.downcast_ref(), Some(SnapshotWriteError::Io(cause)) if cause.kind() == IoErrorKind::NoSpace)
 }
@@ -212,12 +192,12 @@ pub(crate) async fn create_dir(rt: &dyn Rt, path: &Path) -> Result<(), OpenError
 }
 
 /// For a directory whose log is not open.
-async fn free_reserve(rt: &dyn Rt, path: &Path) -> Result<(), OpenError> {
+async fn free_spare(rt: &dyn Rt, path: &Path) -> Result<(), OpenError> {
     let part_dir = path.join(METADATA_PARTITION_DIR);
     let freed = on_lane(rt, path, move |disk| {
         Box::pin(async move {
             if disk.stat(&part_dir).await?.is_some() {
-                release_reserve(&*disk, &part_dir).await?;
+                release_spare(&*disk, &part_dir).await?;
             }
             Ok(())
         })
@@ -232,20 +212,20 @@ pub(crate) async fn open_locked(
     match open_and_lead(dir.clone(), config.clone()).await {
         // A crash may have left a segment without its index files.
         Err(error) if matches!(error.downcast_ref(), Some(OpenError::NoSpace { .. })) => {
-            free_reserve(&**dir.rt(), dir.path()).await?;
-            open_with_reserve(dir, config).await
+            free_spare(&**dir.rt(), dir.path()).await?;
+            open_with_spare(dir, config).await
         }
         opened => opened,
     }
 }
 
-/// To be called after [`free_reserve`].
-async fn open_with_reserve(
+/// To be called after [`free_spare`].
+async fn open_with_spare(
     dir: MetadataDir,
     config: LogConfig,
 ) -> Result<(MetadataLog, OpenReport), EngineError> {
     let (log, report) = open_and_lead(dir, config).await?;
-    Loan(&log).end().await;
+    log.refill_spare().await;
     Ok((log, report))
 }
 

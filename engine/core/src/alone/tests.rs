@@ -176,7 +176,7 @@ fn fill_disk(machine: &Machine) {
 }
 
 #[test]
-fn a_removal_that_is_dropped_on_a_full_disk_gives_the_reserve_back() {
+fn a_removal_that_is_dropped_on_a_full_disk_gives_the_spare_back() {
     for seed in 0..40 {
         let machine =
             Machine::with_disk(SimDisk::new(FileSystem::Weak, seed), Latency::Between(10, 100), seed);
@@ -197,4 +197,29 @@ fn a_removal_that_is_dropped_on_a_full_disk_gives_the_reserve_back() {
             assert_eq!(append(&log).await, Offset(7), "seed {seed}");
         });
     }
+}
+
+#[test]
+fn a_program_with_its_own_snapshots_frees_records_on_a_full_disk() {
+    let machine = Machine::with_disk(SimDisk::new(FileSystem::Weak, 1), Latency::Between(10, 100), 1);
+    machine.block_on(async {
+        let log = open(&machine).await;
+        for _ in 0..6 {
+            append(&log).await;
+        }
+        fill_disk(&machine);
+
+        for end in [2, 4] {
+            let mut writer = log.create_snapshot(SnapshotId::new(end, 1)).await.unwrap();
+            // Its end must not take the space from the writer.
+            log.free_before(Offset(end)).await.unwrap();
+            writer.append(&["state"]).await.unwrap();
+            writer.freeze().await.unwrap();
+
+            assert_eq!(log.free_before(Offset(6)).await.unwrap(), Offset(end));
+        }
+
+        machine.disk().set_capacity(None);
+        assert_eq!(append(&log).await, Offset(7));
+    });
 }

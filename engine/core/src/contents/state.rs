@@ -98,6 +98,8 @@ pub(crate) struct State {
     pub(crate) is_shortened: Option<bool>,
     /// Another process has removed or overwritten a part of the last segment. Its last batch may be there although earlier ones are not.
     pub(crate) is_segment_changed: bool,
+    /// In a log that is alone: the last snapshot to which its program has given records. Its file may be lost.
+    pub(crate) own_snapshot: Option<SnapshotId>,
 }
 
 impl State {
@@ -122,6 +124,7 @@ impl State {
             damaged: None,
             is_shortened: None,
             is_segment_changed: false,
+            own_snapshot: None,
         }
     }
 
@@ -166,6 +169,9 @@ impl State {
         }
         if let Some(is_shortened) = self.is_shortened {
             let _ = writeln!(text, "shortened {is_shortened}");
+        }
+        if let Some(id) = &self.own_snapshot {
+            let _ = writeln!(text, "own-snapshot {} {}", id.end_offset, id.epoch);
         }
         if self.is_segment_changed {
             let _ = writeln!(text, "segment-changed true");
@@ -239,6 +245,9 @@ impl State {
             "marks" => self.marks = Marks::decode(words),
             "damaged" => self.damaged = Some(offset(word()?)?),
             "shortened" => self.is_shortened = Some(word()?.parse().ok()?),
+            "own-snapshot" => {
+                self.own_snapshot = Some(SnapshotId { end_offset: offset(word()?)?, epoch: epoch(word()?)? });
+            }
             "segment-changed" => self.is_segment_changed = word()?.parse().ok()?,
             // A newer build that keeps the first line adds only lines that an older one may ignore.
             _ => {}
@@ -310,6 +319,7 @@ mod tests {
             damaged: Some(Offset(9)),
             is_shortened: Some(true),
             is_segment_changed: true,
+            own_snapshot: Some(SnapshotId::new(50, 1)),
         }
     }
 

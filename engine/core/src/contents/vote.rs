@@ -13,6 +13,14 @@ use kraftlog_codecs::uuid::Uuid;
 /// A file in the partition directory of a voter that may have forgotten votes or records.
 pub(crate) const NEW_VOTER_FILE: &str = "kraftlog.new-voter";
 
+/// What to do with an only voter whose mark says that it is an older copy.
+pub const OLDER_COPY: &str = "If you have its newest directory, move the older one away, and put that one in its place.\n\
+    If the quorum has more voters by now, treat this node as one that has lost its disk.\n\
+    Otherwise copy the metadata directory of that replica to COPY, and run:\n  \
+    kraftlog restore -c CONFIG --from COPY\n\
+    To give up those records instead, stop each replica that has them, move its __cluster_metadata-0 out of its\n\
+    log directories, and then remove kraftlog.new-voter";
+
 /// What a new voter may have forgotten. The least comes first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Forgotten {
@@ -21,7 +29,7 @@ pub(crate) enum Forgotten {
     Unknown,
     Records,
     /// A replica has proven that this only voter lacks committed records. Version 0.1.5 reads it as `Records`.
-    Commits,
+    OlderCopy,
 }
 
 impl Forgotten {
@@ -31,14 +39,14 @@ impl Forgotten {
             Forgotten::Votes => "votes\n",
             Forgotten::Unknown => "",
             Forgotten::Records => "records\n",
-            Forgotten::Commits => "older copy\n",
+            Forgotten::OlderCopy => "older copy\n",
         }
     }
 
     /// The meaning of such a file with this length.
     pub(crate) fn of_file(len: u64) -> Forgotten {
         let has_len = |forgotten: &Forgotten| forgotten.text().len() as u64 == len;
-        let others = [Forgotten::Votes, Forgotten::Unknown, Forgotten::Commits];
+        let others = [Forgotten::Votes, Forgotten::Unknown, Forgotten::OlderCopy];
         others.into_iter().find(has_len).unwrap_or(Forgotten::Records)
     }
 }

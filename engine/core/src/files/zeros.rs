@@ -1,4 +1,4 @@
-//! Finds where the zeros at the end of some bytes begin. Reserved space and Kafka's index files have megabytes of them.
+//! Finds runs of zeros: those at the end of some bytes, and those that may fill a sector. Reserved space and Kafka's index files have megabytes of them.
 
 /// Whole blocks are compared with this, which is many times as fast as a loop over the bytes.
 const ZEROS: [u8; 256] = [0; _];

@@ -2,7 +2,7 @@
 
 use crate::contents::catalog::Catalog;
 use crate::contents::state::State;
-use crate::contents::vote::NEW_VOTER_FILE;
+use crate::contents::vote::{Forgotten, NEW_VOTER_FILE};
 use crate::recover::read::found_dir::{FoundDir, FoundSegment, look_at_all};
 use crate::values::config::LogConfig;
 use crate::values::ids::{Offset, SnapshotId};
@@ -107,6 +107,11 @@ impl LogFiles {
     /// The path of the file that marks a voter which must catch up before it votes, if there is one.
     pub fn new_voter_mark(&self) -> Option<PathBuf> {
         self.found.new_voter_mark().map(|_| self.part_dir.join(NEW_VOTER_FILE))
+    }
+
+    /// The same path, if that file says that a replica has proven this only voter to be an older copy.
+    pub fn older_copy_mark(&self) -> Option<PathBuf> {
+        self.new_voter_mark().filter(|_| self.found.new_voter_mark() == Some(Forgotten::OlderCopy))
     }
 
     /// The entries of `leader-epoch-checkpoint`. A missing file has none.

@@ -13,6 +13,7 @@ mod snapshots;
 
 // Names, limits, and modes of files.
 pub use crate::contents::state::STATE_FILE;
+pub use crate::contents::vote::OLDER_COPY;
 pub use crate::files::steps::{RECORDS_MODE, SNAPSHOT_MODE, mode_of, protect_records};
 pub use crate::node::ensemble::{JOIN_JOURNAL, META_PROPERTIES_BYTES_MAX};
 pub use crate::recover::apply::full_disk::BLOCK_BYTES;

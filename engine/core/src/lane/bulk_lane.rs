@@ -293,9 +293,9 @@ impl BulkLane {
 
         let id = prepared.id();
         let others = self.parts.values().filter(|part| part.path != prepared.path() && !part.removed);
-        let unfinished = others.map(|part| part.id).filter(|other| other.end_offset <= id.end_offset).max();
+        let unfinished = others.map(|part| part.id).max();
 
-        let state = self.shared.snapshots.newest_with_records().or(unfinished);
+        let state = self.shared.own_snapshot().or(unfinished);
         state.map_or(Ok(()), |state| Err(SnapshotWriteError::WouldLoseState { id, state }))
     }
 

@@ -16,6 +16,7 @@ pub(crate) mod handle;
 pub(crate) mod leader_batch;
 #[cfg(feature = "loader")]
 mod leader_steps;
+pub(crate) mod loan;
 #[cfg(feature = "loader")]
 pub(crate) mod member_steps;
 pub(crate) mod open;

@@ -16,7 +16,7 @@ pub(super) const KEYS: [&str; 5] =
 /// The timers of `Member::run`, with Kafka's defaults. Give each node the same ones.
 ///
 /// With wrong times, a quorum is only slow, or finds no leader. One time matters for safety: a voter that may replace a
-/// lost disk waits until older messages are gone. That wait is five request timeouts, but at most 8 s more than one.
+/// lost disk waits until older messages are gone. That wait is the request timeout, plus the smaller of 8 s and four timeouts: 10 s by default.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Timers {

@@ -21,7 +21,7 @@ impl Member {
     /// The cluster id. A node that was not formatted learns it from the answer to a fetch, and stores it before
     /// its first record. From then on, it refuses other clusters.
     ///
-    /// Kafka's protocol and a leader of version 0.1.5 do not tell the id. With these, it comes from
+    /// Kafka's protocol and a leader of version 0.1.5 do not tell the id. With these, the node follows any cluster until the id comes from
     /// [`learn_cluster_id`](Member::learn_cluster_id), or from a committed
     /// [ClusterIdRecord](super::Leadership::upgrade_to_cluster_id_record).
     ///

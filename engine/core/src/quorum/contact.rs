@@ -3,7 +3,7 @@
 use super::error::QuorumError;
 use super::leader::leader_state::LeaderState;
 use crate::contents::observed::View;
-use crate::values::ids::{Endpoint, Epoch, Leader, NodeId};
+use crate::values::ids::{Endpoint, Epoch, Leader, NodeId, Offset};
 use std::collections::VecDeque;
 use std::sync::Weak;
 use std::time::Duration;
@@ -24,6 +24,8 @@ pub(super) struct Contact {
     pub(super) has_met_other_voter_set: bool,
     /// A replica that has proven that this node is an older copy.
     pub(super) newer_replica: Option<NodeId>,
+    /// A leader has asked this node to remove records below this committed offset.
+    pub(super) denied_commit: Option<Offset>,
     /// The time of the last failed snapshot because of which this node has stepped down.
     pub(super) snapshot_failed_at: Option<Duration>,
     /// The newest epoch that this node has begun to store because another one has named it.

@@ -1,6 +1,7 @@
 //! The errors that this module adds to those of the log.
 
 use super::messages::Refusal;
+use crate::contents::vote::{NEW_VOTER_FILE, OLDER_COPY};
 use crate::error::EngineError;
 use crate::values::error::ErrorKind;
 use crate::values::ids::{Epoch, Leader, NodeId, Offset};
@@ -266,14 +267,9 @@ pub enum QuorumError {
     #[error(
         "this node is the only voter, and lacks committed records that {} has, so it does not lead any more, also after a restart\n  \
          likely cause: its directory is an older copy, or was formatted again or truncated\n  \
-         next step: stop this node. If you have its newest directory, replace the whole directory by that one.\n    \
-         If the quorum has more voters by now, treat this node as one that has lost its disk.\n    \
-         Otherwise copy the metadata directory of that replica to COPY, and run:\n      \
-         kraftlog restore -c CONFIG --from COPY\n    \
-         To give up those records instead, stop each replica that has them, move its __cluster_metadata-0 out of its\n    \
-         log directories, and then remove {}",
+         next step: stop this node. {}",
         replica.map_or("a replica".to_owned(), |replica| format!("node {replica}")),
-        mark.display()
+        OLDER_COPY.replace('\n', "\n    ").replace(NEW_VOTER_FILE, &mark.display().to_string())
     )]
     #[non_exhaustive]
     OlderCopy {

@@ -194,9 +194,8 @@ impl FetchReply {
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[must_use = "the sender of the request needs this answer"]
 pub struct Answer<R, T = ()> {
-    /// The request. If your network does not send it back, it must pair each answer with exactly the request that has caused it.
-    /// The answer to a fetch without a [cluster id](Cluster::id) has the id of the node that answers there, so
-    /// send that back if nodes start without a format.
+    /// The request. In a fetch without a [cluster id](Cluster::id), the node that answers fills in its own one. If nodes start without
+    /// a format, your network must bring that id back. Otherwise it may pair each answer with the request that has caused it.
     pub request: R,
     /// The node that answers. Kafka's responses lack this field, so there it is the node at the other end of
     /// the connection, or -1 for a bootstrap server.

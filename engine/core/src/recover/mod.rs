@@ -21,6 +21,7 @@
 //! | gap below a complete snapshot, or anywhere in a log that a snapshot replaces | an unfinished delete: the segments before the gap are removed |
 //! | complete segments before the recorded log start | an unfinished delete: they stay until the next cleaning |
 //! | any of these cases, and the node is an observer | truncated at the first bad batch; the node fetches the rest again |
+//! | `kraftlog.has-log`, but no segment and no snapshot of records | `LogVanished`, unless the node is an observer |
 //! | log start above zero without a snapshot that covers it | `MissingSnapshot` |
 //! | snapshot beyond the end, with our intent, or after Kafka has used the directory | the snapshot replaces the log, unless the node cannot have fetched it |
 //! | closed cleanly, all files as recorded | only the last batch is read |

@@ -254,6 +254,31 @@ fn a_sound_log_reports_no_missing_vote_and_a_damaged_one_no_advice_for_a_node() 
     assert_eq!(error.kind(), ErrorKind::Corrupt);
 }
 
+#[test]
+fn the_advice_for_a_damaged_log_keeps_the_records_before_the_damage() {
+    let folder = tempfile::tempdir().unwrap();
+    let log = try_open(folder.path()).unwrap();
+    for _ in 0..10 {
+        append(&log, &["record"]);
+    }
+    block_on(log.close()).unwrap();
+
+    let segment = folder.path().join(PART).join("00000000000000000000.log");
+    let mut bytes = fs::read(&segment).unwrap();
+    *bytes.last_mut().unwrap() ^= 1;
+    fs::write(segment, bytes).unwrap();
+    let error = try_open(folder.path()).unwrap_err();
+    assert!(error.to_string().contains("`MetadataLog::open` and the `role` `Observer`"), "{error}");
+
+    let mut config = LogConfig::for_own_records();
+    config.role = kraftlog::Role::Observer;
+    block_on(open_bare(folder.path(), config).unwrap().close()).unwrap();
+
+    let log = try_open(folder.path()).unwrap();
+    assert_eq!((log.start_offset(), log.end_offset()), (Offset(0), Offset(9)));
+    append(&log, &["record"]);
+}
+
 /// The open began an empty log, whose offsets the program had used before.
 #[test]
 fn a_log_that_has_vanished_begins_again_only_on_purpose() {
@@ -341,11 +366,11 @@ fn freeing_does_not_overtake_a_snapshot_that_is_still_written() {
     let given_up = begin_snapshot(&log, &["state"]);
     assert_eq!(free(), Offset(0));
     drop(given_up);
-    assert_eq!(free(), Offset(1));
+    assert_eq!(free(), Offset(0));
 
     let writer = begin_snapshot(&log, &["state"]);
     append(&log, &["later"]);
-    assert_eq!(free(), Offset(1));
+    assert_eq!(free(), Offset(0));
     writer.freeze_blocking().unwrap();
     assert_eq!(free(), Offset(2));
     assert_eq!(state_and_records(&log), ["state", "later"]);

@@ -2,6 +2,7 @@
 
 mod after_close;
 mod alone;
+mod alone_faults;
 mod append;
 mod append_and_wait;
 mod close;

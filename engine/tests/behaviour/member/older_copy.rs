@@ -55,9 +55,9 @@ async fn lead_in(node: &Member, epoch: i32) -> Leadership {
     lead(node, &[]).await
 }
 
-/// The first fetch may only tell the replica the epoch.
-async fn fetch_twice(leader: &Member, replica: &Member) {
-    for _ in 0..2 {
+/// The first fetch may only tell the replica the epoch, and the second one that the leader lacks its records.
+async fn fetch_thrice(leader: &Member, replica: &Member) {
+    for _ in 0..3 {
         let _ = fetch_once(leader, replica).await;
     }
 }
@@ -82,7 +82,7 @@ fn assert_stopped_by(result: Result<Leadership, EngineError>, by: Option<NodeId>
 #[test]
 fn a_replica_stops_the_voter_for_good_and_keeps_its_log_whichever_epoch_is_higher() {
     for (lost_epochs, new_epochs, restarts_replica) in
-        [(1, 1, false), (1, 1, true), (3, 1, false), (3, 1, true), (1, 3, false), (2, 3, false)]
+        [(1, 1, false), (1, 1, true), (3, 1, false), (3, 1, true), (1, 3, false), (1, 3, true), (2, 3, false)]
     {
         println!("{lost_epochs} lost epochs, {new_epochs} new ones, restart: {restarts_replica}");
         let place = &Place::simulated(1, Latency::Between(1, 20));
@@ -97,7 +97,7 @@ fn a_replica_stops_the_voter_for_good_and_keeps_its_log_whichever_epoch_is_highe
                 drop(lead(&one, &[]).await);
             }
             let leadership = lead(&one, &[]).await;
-            fetch_twice(&one, &replica).await;
+            fetch_thrice(&one, &replica).await;
 
             assert_eq!(leadership.append([topic("new")]).unwrap_err().kind(), ErrorKind::LeadershipEnded);
             assert!(matches!(one.obstacle(), Some(QuorumError::OlderCopy { .. })));
@@ -108,7 +108,7 @@ fn a_replica_stops_the_voter_for_good_and_keeps_its_log_whichever_epoch_is_highe
         place.run(async {
             let before = (one.election(), one.ends().end);
             assert_stopped_by(one.lead_alone().await, None);
-            fetch_twice(&one, &replica).await;
+            fetch_thrice(&one, &replica).await;
             assert_eq!((one.election(), one.ends().end), before);
         });
         assert_eq!(replica.unchecked_log().position(), position);
@@ -125,7 +125,7 @@ fn the_loop_ends_with_the_proof_and_at_each_later_start() {
         };
         let fetch = async {
             drop(one.wait_for_leadership().await.unwrap());
-            fetch_twice(&one, &replica).await;
+            fetch_thrice(&one, &replica).await;
         };
 
         let (error, ()) = place.run(join(run(&one), fetch));
@@ -142,7 +142,7 @@ fn a_mark_that_a_full_disk_has_refused_is_written_before_the_program_gets_the_er
         place.run(async {
             let _leadership = lead(&one, &[]).await;
             faults.full.store(true, Ordering::SeqCst);
-            fetch_twice(&one, &replica).await;
+            fetch_thrice(&one, &replica).await;
             assert!(one.leadership().is_none() && !one.is_new_voter());
 
             faults.full.store(false, Ordering::SeqCst);
@@ -159,7 +159,7 @@ fn a_stopped_voter_follows_no_leader_of_the_quorum_that_has_grown_since_the_copy
         let (one, replica) = after_return_to_copy(place, dynamic(place, 1, 1), 1);
         place.run(async {
             let _leadership = lead(&one, &[]).await;
-            fetch_twice(&one, &replica).await;
+            fetch_thrice(&one, &replica).await;
         });
 
         let one = restart(place, one);
@@ -175,7 +175,7 @@ fn a_replica_from_before_a_restore_or_of_another_restore_stops_nothing() {
         let (one, replica) = after_return_to_copy(place, voter(place, 1, 1), 2);
         place.run(async {
             let _leadership = lead_in(&one, RESTORED + 50_000).await;
-            fetch_twice(&one, &replica).await;
+            fetch_thrice(&one, &replica).await;
             assert!(matches!(
                 refusal(fetch_once(&one, &replica).await),
                 QuorumError::LeaderLacksCommitted { .. }

@@ -175,7 +175,7 @@ fn a_lost_sector_is_torn_also_if_one_bit_would_explain_the_crc() {
 }
 
 #[test]
-fn a_sector_that_was_durable_for_two_seconds_is_missed() {
+fn a_sector_that_was_durable_for_two_seconds_is_noticed() {
     for is_idle in [true, false] {
         let node = Node::new();
         node.append(record(&[1; 10_000]));
@@ -253,7 +253,7 @@ fn without_the_state_file_a_data_batch_cannot_raise_the_epoch_above_the_vote() {
 }
 
 #[test]
-fn a_new_segment_that_has_vanished_is_missed() {
+fn a_new_segment_that_has_vanished_is_noticed() {
     let mut config = config();
     (config.segment_bytes_max, config.batch_bytes_max) = (1000, 1000);
     let node = Node::with(config);

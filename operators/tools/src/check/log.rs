@@ -89,7 +89,8 @@ pub(super) async fn check(
     Ok(LogFacts {
         content: content?,
         vote: plan.files.vote().cloned(),
-        new_voter_mark: plan.files.new_voter_mark(),
+        // The mark of an older copy is a doubt of the judgement.
+        new_voter_mark: plan.files.new_voter_mark().filter(|_| plan.files.older_copy_mark().is_none()),
         end: plan.end(),
         voters: plan.voters,
     })

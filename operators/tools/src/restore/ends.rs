@@ -71,7 +71,8 @@ impl FitSummary {
 }
 
 fn entry(line: &str) -> Option<((&str, usize), i64)> {
-    let mut parts = line.trim().split(':');
+    // Files that were joined have a byte-order mark in the middle.
+    let mut parts = line.trim_start_matches('\u{feff}').trim().split(':');
     let topic = parts.next()?;
     let partition = parts.next()?.parse().ok()?;
     let end = parts.next()?.parse().ok()?;

@@ -54,12 +54,7 @@ pub struct Results {
 
 /// Tries the faults of this seed.
 pub fn one_fault(seed: u64, results: &mut Results) {
-    let mut rng = fastrand::Rng::with_seed(seed);
-    let setup = Setup::any(seed, &mut rng);
-    let history = match History::run(setup, &mut rng) {
-        Ok(history) => history,
-        Err(what) => return results.violate(seed, setup, format_args!("its history: {what}")),
-    };
+    let Some((setup, history, mut rng)) = history_of(seed, results) else { return };
 
     for _ in 0..CASES_FOR_A_SEED {
         let fault = Fault::any(&history, &mut rng);
@@ -77,12 +72,7 @@ pub fn one_fault(seed: u64, results: &mut Results) {
 
 /// Tries the power cuts of this seed.
 pub fn power_cuts(seed: u64, results: &mut Results) {
-    let mut rng = fastrand::Rng::with_seed(seed);
-    let setup = Setup::any(seed, &mut rng);
-    let history = match History::run(setup, &mut rng) {
-        Ok(history) => history,
-        Err(what) => return results.violate(seed, setup, format_args!("its history: {what}")),
-    };
+    let Some((setup, history, mut rng)) = history_of(seed, results) else { return };
 
     for _ in 0..CASES_FOR_A_SEED {
         let cut = Cut::any(&history, &mut rng);
@@ -94,7 +84,24 @@ pub fn power_cuts(seed: u64, results: &mut Results) {
     }
 }
 
+/// `None` if the history itself is a violation.
+fn history_of(seed: u64, results: &mut Results) -> Option<(Setup, History, fastrand::Rng)> {
+    let mut rng = fastrand::Rng::with_seed(seed);
+    let setup = Setup::any(seed, &mut rng);
+
+    let history = History::run(setup, &mut rng);
+    let history =
+        history.map_err(|what| results.violate(seed, setup, format_args!("its history: {what}"))).ok()?;
+    Some((setup, history, rng))
+}
+
 impl Results {
+    /// The cases without a violation, and the exempt ones among them.
+    pub fn passed_and_exempt(&self) -> (u64, u64) {
+        let exempt = self.counts.iter().filter(|((_, outcome), _)| *outcome == Outcome::Exempt.name());
+        (self.counts.values().sum(), exempt.map(|(_, count)| count).sum())
+    }
+
     fn count(&mut self, setup: Setup, outcome: Outcome) {
         *self.counts.entry((setup.program.name(), outcome.name())).or_default() += 1;
     }
@@ -110,9 +117,7 @@ impl fmt::Display for Results {
             writeln!(f, "{count:>6}  {program}: {outcome}")?;
         }
 
-        let exempt = self.counts.iter().filter(|((_, outcome), _)| *outcome == Outcome::Exempt.name());
-        let exempt: u64 = exempt.map(|(_, count)| count).sum();
-        let passed: u64 = self.counts.values().sum();
+        let (passed, exempt) = self.passed_and_exempt();
         write!(
             f,
             "{} cases hold, {exempt} are exempt, {} do not hold",

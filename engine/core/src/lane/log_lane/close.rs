@@ -1,7 +1,7 @@
 //! Closing a log.
 //!
 //! Order: everything queued before is durable already. Truncate the reserve of the active segment and sync it; write the
-//! index files with their exact length, the epoch checkpoint, and then the state file with the clean flag. A crash in
+//! index files with their exact length, the epoch checkpoint, `kraftlog.has-log`, and then the state file with the clean flag. A crash in
 //! between leaves a log that was not closed.
 
 use crate::lane::shared::state::LogLane;

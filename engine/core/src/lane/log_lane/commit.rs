@@ -211,7 +211,7 @@ impl LogLane {
     }
 
     async fn prepare_space(&mut self, group: Group) -> Result<(), IoError> {
-        self.keep_reserve().await?;
+        self.keep_spare().await?;
         if !self.is_announced(group) {
             self.announce(group).await.inspect_err(|_| self.state_file.announced.withdraw())?;
         }
@@ -232,14 +232,7 @@ impl LogLane {
     async fn announce(&mut self, group: Group) -> Result<(), IoError> {
         let announced = &mut self.state_file.announced;
         *announced = announced.with(appends(&self.pending).take(group.appends), group.bytes as u64);
-
-        match self.write_state(false).await {
-            Err(cause) if self.is_full(&cause) => {
-                self.free_space().await?;
-                self.write_state(false).await
-            }
-            written => written,
-        }
+        self.write_state_or_free().await
     }
 
     fn when_to_publish(&self, group: Group) -> Publish {
@@ -270,7 +263,7 @@ impl LogLane {
 
         let file = &self.active.file;
         if let Some(start) = start_to_sync_first(group.position, &bufs[0])
-            && !contents.with(|contents| contents.is_alone)
+            && !self.shared.config.is_alone
         {
             file.append_and_sync(group.position, &[start], None).await?;
         }

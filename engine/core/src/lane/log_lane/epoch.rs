@@ -3,7 +3,7 @@
 use crate::lane::log_lane::commit::newest_epoch;
 use crate::lane::shared::ops::BeginEpochOp;
 use crate::lane::shared::order::Leading;
-use crate::lane::shared::state::{LogLane, Reserve};
+use crate::lane::shared::state::{LogLane, Spare};
 use crate::values::ids::Epoch;
 use crate::values::outcome::epoch::EpochError;
 use crate::values::target::target;
@@ -67,10 +67,10 @@ impl LogLane {
         let text = epochs_file::format(epochs.entries());
         match self.replace_or_free(names::LEADER_EPOCH_CHECKPOINT, &text).await {
             Ok(()) => self.epochs_on_disk = epochs.last(),
-            // Nobody else learns of this epoch, so the file can wait until the first append completes the reserve.
+            // Nobody else learns of this epoch, so the file can wait until the first append completes the spare file.
             Err(cause) if self.shared.config.is_alone && self.is_full(&cause) => {
-                if self.reserve == Reserve::Complete {
-                    self.reserve = Reserve::Short;
+                if self.spare == Spare::Complete {
+                    self.spare = Spare::Short;
                 }
             }
             Err(cause) => return Err(self.not_begun(cause)),

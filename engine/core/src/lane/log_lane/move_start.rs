@@ -5,7 +5,8 @@
 //! checks the snapshot before this, and removes the files afterwards.
 
 use crate::contents::removal::{Removed, move_start};
-use crate::lane::shared::state::{LogLane, Reserve};
+use crate::lane::shared::ops::Lend;
+use crate::lane::shared::state::{LogLane, Spare};
 use crate::values::ids::SnapshotId;
 use crate::values::outcome::delete::DeleteError;
 use kraftlog_io::{IoError, IoErrorKind};
@@ -23,6 +24,11 @@ impl LogLane {
         if let Err(cause) = self.fence_if_segment_changed().await {
             return Err(self.shared.fenced_or(DeleteError::Io(cause)));
         }
+        self.roll_for_space(id).await;
+        if let Some(fenced) = self.shared.fenced() {
+            return Err(DeleteError::Fenced(fenced.clone()));
+        }
+
         let snapshots = &self.shared.snapshots;
         let now = self.shared.rt.monotonic();
         let is_fetched = |id: &SnapshotId| snapshots.is_fetched(*id, now);
@@ -37,6 +43,22 @@ impl LogLane {
         self.shared.fenced().map_or(Ok(removed), |fenced| Err(DeleteError::Fenced(fenced.clone())))
     }
 
+    /// A log that is alone gives up its last segment, too, if all its records go and the disk is nearly full.
+    async fn roll_for_space(&mut self, id: SnapshotId) {
+        let (end, bytes) =
+            self.shared.contents.with(|contents| (contents.ends().end, contents.active().bytes));
+        if !self.shared.config.is_alone || id.end_offset != end {
+            return;
+        }
+
+        if self.disk.free_bytes(&self.shared.part_dir).await.is_ok_and(|free| free < bytes) {
+            self.begin_loan(Lend::IfDiskIsFull).await;
+            // After a failure, the log continues in the old segment.
+            let _ = self.roll().await;
+            self.end_loan().await;
+        }
+    }
+
     /// Replaces the small files. On a full disk, frees space first. If there is still none, the removal that follows
     /// frees some, and the files are written later: without them, open finds the same log start or an earlier one.
     async fn record_start(&mut self) {
@@ -46,13 +68,13 @@ impl LogLane {
             return;
         }
 
-        let borrows = matches!(self.reserve, Reserve::Short | Reserve::Complete);
-        let freed = if borrows { self.lend_reserve().await } else { self.free_space().await };
+        let borrows = matches!(self.spare, Spare::Short | Spare::Complete);
+        let freed = if borrows { self.lend_spare().await } else { self.free_space().await };
         if freed.is_ok() {
             let _ = self.write_start().await;
         }
         if borrows {
-            self.take_reserve_back().await;
+            self.take_spare_back().await;
         }
     }
 

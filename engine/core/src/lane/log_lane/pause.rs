@@ -2,7 +2,7 @@
 //! it has no timer.
 
 use crate::contents::log::Contents;
-use crate::lane::shared::state::{LogLane, PauseFor, Reserve};
+use crate::lane::shared::state::{LogLane, PauseFor, Spare};
 use kraftlog_io::BoxFuture;
 use std::time::Duration;
 
@@ -62,7 +62,7 @@ impl LogLane {
             return None;
         }
         if self.active.missing_zeros(contents.active().bytes, &self.shared.config).is_some()
-            && matches!(self.reserve, Reserve::NotKept | Reserve::Complete)
+            && matches!(self.spare, Spare::NotKept | Spare::Complete)
         {
             return Some(PauseFor::Zeros);
         }

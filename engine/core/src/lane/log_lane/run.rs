@@ -146,8 +146,12 @@ impl LogLane {
                 let moved = self.move_start(op.id).await;
                 op.answer.send(moved);
             }
-            Some(LogOp::LendReserve { answer }) => answer.send(self.lend_reserve().await),
-            Some(LogOp::TakeReserveBack) => self.take_reserve_back().await,
+            Some(LogOp::LendSpare { when, answer }) => {
+                self.begin_loan(when).await;
+                answer.send(());
+            }
+            Some(LogOp::EndLoan) => self.end_loan().await,
+            Some(LogOp::RefillSpare) => self.refill_spare().await,
             Some(LogOp::RecordDamage { offset, answer }) => {
                 self.record_damage(offset).await;
                 answer.send(());

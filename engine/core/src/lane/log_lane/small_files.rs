@@ -56,8 +56,19 @@ impl LogLane {
     /// Replaces `kraftlog.state` between two groups.
     pub(crate) async fn renew_state(&mut self) {
         // The log may have been idle, so another process may use the directory by now.
-        if self.fence_if_segment_changed().await.is_err() || self.write_state(false).await.is_err() {
+        if self.fence_if_segment_changed().await.is_err() || self.write_state_or_free().await.is_err() {
             self.state_file.try_later(self.shared.rt.monotonic());
+        }
+    }
+
+    /// On a full disk, appends go on in the reserve of the active segment. The state file needs that space more.
+    pub(crate) async fn write_state_or_free(&mut self) -> Result<(), IoError> {
+        match self.write_state(false).await {
+            Err(cause) if self.is_full(&cause) => {
+                self.free_space().await?;
+                self.write_state(false).await
+            }
+            written => written,
         }
     }
 
@@ -103,8 +114,9 @@ impl LogLane {
     pub(crate) fn state(&self, clean: bool, change: impl FnOnce(&Contents, &mut State)) -> String {
         let checked_level =
             if self.shared.config.check_records { MetadataVersion::LATEST_TESTING.0 } else { 0 };
+        let own_snapshot = self.shared.own_snapshot();
         self.shared.contents.with(|contents| {
-            let mut state = contents.state(clean, checked_level);
+            let mut state = State { own_snapshot, ..contents.state(clean, checked_level) };
             self.state_file.announced.write_to(&mut state);
             (state.damaged, state.is_shortened) = (self.damaged, Some(self.has_removed_epochs));
             change(contents, &mut state);

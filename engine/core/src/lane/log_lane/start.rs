@@ -14,7 +14,7 @@ use crate::lane::shared::cleaning::Cleaning;
 use crate::lane::shared::failure::ReceivedFailures;
 use crate::lane::shared::order::Order;
 use crate::lane::shared::snapshots::Snapshots;
-use crate::lane::shared::state::{LogLane, Reserve, Shared};
+use crate::lane::shared::state::{LogLane, Shared, Spare};
 use crate::lane::shared::state_file::StateFile;
 use crate::metrics::Metrics;
 use crate::recover::apply::partition_dir::Apply;
@@ -79,6 +79,9 @@ pub(crate) async fn start(
         snapshots: offered(&found.catalog, &survey),
     };
     let shared = shared(dir, lease, config, part_dir, recovered);
+    if let Some(id) = found.state.as_ref().and_then(|state| state.own_snapshot) {
+        shared.snapshots.note_records(id);
+    }
     let mut lane = lane(disk, &shared, applied.active, &found, own_id);
     if report.waits_for_space(names::LEADER_EPOCH_CHECKPOINT) {
         lane.epochs_on_disk = None;
@@ -172,7 +175,8 @@ fn lane(
         epochs_on_disk: shared.contents.with(|contents| contents.epochs().last()),
         has_removed_epochs: false,
         state_file: StateFile::default(),
-        reserve: if shared.config.is_alone { Reserve::Short } else { Reserve::NotKept },
+        spare: if shared.config.is_alone { Spare::Short } else { Spare::NotKept },
+        loans: 0,
         producer_snapshots: found.producer_snapshots.clone(),
         damaged: None,
         pending: VecDeque::new(),

@@ -1,7 +1,7 @@
 //! Truncation: a follower removes the records that the new leader does not have.
 //!
 //! Order: `kraftlog.state`, which lowers the durable end; the end in memory, so that no reader looks for bytes that are being
-//! removed; newer segments, the newest first; the end of the last segment; its index files; `leader-epoch-checkpoint`;
+//! removed; newer segments, the newest first; the end of the last segment (`files/batch_start.rs`); its index files; `leader-epoch-checkpoint`;
 //! `kraftlog.state` again, because the first one allows a torn write as large as what was removed. A crash leaves a prefix of
 //! the old log, and the leader finds the divergence again.
 //!

@@ -22,7 +22,6 @@ use crate::values::snapshot::head::SnapshotHead;
 use crate::values::snapshot::receive_error::SnapshotReceiveError;
 use bytes::Bytes;
 use kraftlog_codecs::quorum::QuorumState;
-use kraftlog_io::IoError;
 use std::time::Duration;
 
 /// What the log lane does, in the order of the calls.
@@ -41,11 +40,14 @@ pub(crate) enum LogOp {
     Truncate(TruncateOp),
     InstallSnapshot(InstallOp),
     MoveStart(MoveStartOp),
-    /// Frees the [reserve](crate::lane::shared::state::Reserve) for a removal of records.
-    LendReserve {
-        answer: Sender<Result<(), IoError>>,
+    /// Frees the [spare](crate::lane::shared::state::Spare) for a snapshot. One `EndLoan` follows each of these.
+    LendSpare {
+        when: Lend,
+        answer: Sender<()>,
     },
-    TakeReserveBack,
+    EndLoan,
+    /// Takes the space that the spare file lacks, unless it is lent.
+    RefillSpare,
     /// Tells the next open that a read of this offset has found damage.
     RecordDamage {
         offset: Offset,
@@ -209,4 +211,13 @@ pub(crate) struct VerifiedSnapshot {
     pub(crate) head: SnapshotHead,
     /// Its file, if it has no name yet, and the epoch of the leader that sent it.
     pub(crate) received: Option<(Prepared, Epoch)>,
+}
+
+/// When a loan frees the spare file.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Lend {
+    /// A step has found no space.
+    Always,
+    /// If less space is free than the spare file has.
+    IfDiskIsFull,
 }

@@ -41,7 +41,7 @@ pub(crate) struct Snapshots {
     losses: Mutex<BTreeMap<SnapshotId, u64>>,
     /// What readers have found in the snapshots that are not listed because of it.
     damage: Mutex<BTreeMap<SnapshotId, SnapshotError>>,
-    /// The newest snapshot with more than [`EMPTY_SNAPSHOT_BYTES`], also if it was lost: the records before it must then stay, too.
+    /// The newest snapshot with more than [`EMPTY_SNAPSHOT_BYTES`], also if it was lost or never finished: the records before it must then stay, too.
     newest_with_records: Mutex<Option<SnapshotId>>,
     /// Calls of `free_before` take turns, so each other snapshot writer is one of the program.
     pub(crate) freeing: futures_util::lock::Mutex<()>,
@@ -225,6 +225,14 @@ impl Snapshots {
             *self.newest_with_records.lock() = Some(id);
         }
         self.contents.change(|contents| contents.add_snapshot(id, len));
+    }
+
+    /// A snapshot that is not published has records. Returns true if that is the first sign of a state.
+    pub(crate) fn note_records(&self, id: SnapshotId) -> bool {
+        let mut newest = self.newest_with_records.lock();
+        let is_first = newest.is_none();
+        newest.get_or_insert(id);
+        is_first
     }
 
     /// Only for a log that is alone, whose snapshots have no voters.

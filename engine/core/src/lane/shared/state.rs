@@ -88,11 +88,15 @@ impl Shared {
         }
     }
 
-    /// In a log that is alone: the snapshot with the state of the program, if the empty snapshot `id` comes after it.
+    /// In a log that is alone: the snapshot with the state of the program.
+    pub(crate) fn own_snapshot(&self) -> Option<SnapshotId> {
+        self.snapshots.newest_with_records().filter(|_| self.config.is_alone)
+    }
+
+    /// That snapshot, if the empty snapshot `id` comes after it.
     /// The log must not start at `id` then.
     pub(crate) fn state_before(&self, id: SnapshotId) -> Option<SnapshotId> {
-        let state = self.snapshots.newest_with_records().filter(|_| self.config.is_alone);
-        state.filter(|state| state.end_offset < id.end_offset)
+        self.own_snapshot().filter(|state| state.end_offset < id.end_offset)
     }
 
     /// For the field `node` of an event.
@@ -148,7 +152,9 @@ pub(crate) struct LogLane {
     /// That file may have epochs of records that were removed from the end of the log. `kraftlog.state` tells that to the next open.
     pub(crate) has_removed_epochs: bool,
     pub(crate) state_file: StateFile,
-    pub(crate) reserve: Reserve,
+    pub(crate) spare: Spare,
+    /// The loans of the spare file that have begun, and have not ended.
+    pub(crate) loans: usize,
     /// Kafka's files, for as long as `kraftlog.state` is older than they are.
     pub(crate) producer_snapshots: Vec<String>,
     /// The first offset that could not be read because of damage.
@@ -168,9 +174,9 @@ pub(crate) struct LogLane {
     pub(crate) pause_for: Option<PauseFor>,
 }
 
-/// The space that the log keeps for a full disk; see `lane/log_lane/reserve.rs`.
+/// The space that the log keeps for a full disk; see `lane/log_lane/spare.rs`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Reserve {
+pub(crate) enum Spare {
     /// The log is not alone.
     NotKept,
     /// The file may be missing, or too short.

@@ -41,7 +41,7 @@ pub(crate) struct StateFile {
 #[derive(Debug, Default, Clone)]
 pub(crate) struct Announced {
     group_bytes_max: u64,
-    has_zero_sectors: bool,
+    may_have_zero_sectors: bool,
     /// Where each epoch of the announced group begins in it. Empty if no group is announced.
     epochs: Vec<EpochEntry>,
 }
@@ -89,7 +89,7 @@ impl Announced {
                 let (first, batches) = (&op.batches.first().header, &op.batches);
                 first.base_offset >= last.start_offset
                     && (first.leader_epoch, batches.last().header.leader_epoch) == (last.epoch, last.epoch)
-                    && (self.has_zero_sectors || !may_fill_sector(&op.bytes))
+                    && (self.may_have_zero_sectors || !may_fill_sector(&op.bytes))
             })
     }
 
@@ -107,7 +107,8 @@ impl Announced {
 
         Announced {
             group_bytes_max: self.group_bytes_max.max(bytes.next_power_of_two()),
-            has_zero_sectors: self.has_zero_sectors || group.clone().any(|op| may_fill_sector(&op.bytes)),
+            may_have_zero_sectors: self.may_have_zero_sectors
+                || group.clone().any(|op| may_fill_sector(&op.bytes)),
             epochs,
         }
     }
@@ -121,6 +122,57 @@ impl Announced {
         let is_next = |entry: &&EpochEntry| Offset(entry.start_offset) >= state.durable_end;
         state.next_epochs = Some(self.epochs.iter().filter(is_next).copied().collect());
         state.group_bytes_max = self.group_bytes_max;
-        state.may_have_zero_sectors = self.has_zero_sectors;
+        state.may_have_zero_sectors = self.may_have_zero_sectors;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const fn ms(millis: u64) -> Duration {
+        Duration::from_millis(millis)
+    }
+
+    /// When the file is first due while a group becomes durable every 100 ms, from the time zero on.
+    fn due_while_busy(replacement_ms: u64, group_ms: u64) -> Duration {
+        let mut file = StateFile::default();
+        file.replaced(ms(replacement_ms));
+
+        let is_due = |now: &Duration| {
+            file.appended(100, ms(group_ms), *now);
+            file.is_due(*now)
+        };
+        (0..).map(|step| ms(step * 100)).find(is_due).unwrap()
+    }
+
+    #[test]
+    fn a_busy_log_waits_longer_on_a_slow_disk() {
+        for (replacement_ms, group_ms, due_ms) in
+            [(2, 1, 1000), (200, 1, 4000), (2, 200, 8000), (5000, 1, 30_000)]
+        {
+            assert_eq!(due_while_busy(replacement_ms, group_ms), ms(due_ms), "{replacement_ms}, {group_ms}");
+        }
+    }
+
+    #[test]
+    fn an_idle_log_waits_a_second_on_any_disk_and_longer_after_a_failure() {
+        let mut file = StateFile::default();
+        file.appended(100, ms(5000), ms(7000));
+        assert_eq!(file.due_at(), Some(ms(8000)));
+
+        file.try_later(ms(8000));
+        assert_eq!(file.due_at(), Some(ms(38_000)));
+        file.replaced(ms(2));
+        assert_eq!(file.due_at(), None);
+    }
+
+    #[test]
+    fn many_bytes_need_no_time() {
+        let mut file = StateFile::default();
+        file.appended((64 << 20) - 1, ms(1), ms(0));
+        assert!(!file.is_due(ms(0)));
+        file.appended(1, ms(1), ms(0));
+        assert!(file.is_due(ms(0)));
     }
 }

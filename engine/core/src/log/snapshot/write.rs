@@ -8,8 +8,10 @@
 use crate::files::snapshot::complete::SnapshotSummary;
 use crate::files::snapshot::encode::{Head, SnapshotEncoder};
 use crate::files::steps::now_ms;
+use crate::lane::shared::ops::{Lend, LogOp};
 use crate::lane::shared::snapshot_ops::{BulkOp, WriterId};
 use crate::log::handle::MetadataLog;
+use crate::log::loan::Loan;
 use crate::log::snapshot::content::Content;
 use crate::sync::blocking::block_on;
 use crate::sync::oneshot::{Receiver, oneshot};
@@ -47,6 +49,8 @@ pub struct SnapshotWriter {
     /// The answer to the last write.
     written: Option<Receiver<Result<(), SnapshotWriteError>>>,
     failed: Option<SnapshotWriteError>,
+    /// A log that is alone frees no records before the snapshot of its program is written.
+    _loan: Option<Loan>,
 }
 
 impl SnapshotWriter {
@@ -58,6 +62,9 @@ impl SnapshotWriter {
         content: Option<Content>,
     ) -> Result<SnapshotWriter, SnapshotWriteError> {
         let shared = log.shared();
+        let loan =
+            if shared.config.is_alone { Some(Loan::begin(&log, Lend::IfDiskIsFull).await) } else { None };
+
         let writer = shared.snapshots.next_writer();
         let mut header = Vec::new();
         let encoder = SnapshotEncoder::new(id.epoch, head, now_ms(&*shared.rt), &mut header);
@@ -74,6 +81,7 @@ impl SnapshotWriter {
             content,
             written: Some(created),
             failed: None,
+            _loan: loan,
         };
         new.wait().await?;
         new.send(header)?;
@@ -102,6 +110,7 @@ impl SnapshotWriter {
     /// If the future is dropped before it resolves, none of the records was added.
     pub async fn append<R: AsRef<[u8]>>(&mut self, records: &[R]) -> Result<(), SnapshotWriteError> {
         self.check_usable()?;
+        self.note_records(records.len()).await;
         let Some(mut content) = self.content else { return self.encode(records).await };
         match content.add(records)? {
             Some(kept) => self.encode(&kept).await?,
@@ -109,6 +118,16 @@ impl SnapshotWriter {
         }
         self.content = Some(content);
         Ok(())
+    }
+
+    /// A log that is alone remembers that its program keeps a state, also if this snapshot fails or is lost.
+    async fn note_records(&mut self, count: usize) {
+        let shared = self.log.shared();
+        if count > 0 && shared.config.is_alone && shared.snapshots.note_records(self.id) {
+            // If the log is closed or fenced, the next step says so.
+            let _ = shared.log_queue.push(LogOp::RenewState);
+            let _ = self.log.flush().await;
+        }
     }
 
     async fn encode<R: AsRef<[u8]>>(&mut self, records: &[R]) -> Result<(), SnapshotWriteError> {
@@ -146,6 +165,7 @@ impl SnapshotWriter {
     pub async fn append_batch(&mut self, mut batch: Vec<u8>) -> Result<(), SnapshotWriteError> {
         self.check_usable()?;
         let records = records_of(&batch)?;
+        self.note_records(records.len()).await;
 
         let mut content = self.content;
         let without_markers = match &mut content {

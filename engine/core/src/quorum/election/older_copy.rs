@@ -65,7 +65,7 @@ impl Member {
 
     pub(in crate::quorum) fn is_older_copy(&self) -> bool {
         let has_seen_proof = self.inner.contact.lock().newer_replica.is_some();
-        has_seen_proof || self.log().new_voter_mark() == Some(Forgotten::Commits)
+        has_seen_proof || self.log().new_voter_mark() == Some(Forgotten::OlderCopy)
     }
 
     /// True if the log of a replica has records that the only voter and leader of `epoch` must have, too.
@@ -94,7 +94,7 @@ impl Member {
     }
 
     async fn mark_older_copy(&self) {
-        if let Err(error) = self.log().mark_new_voter(NewVoterMark::Set(Forgotten::Commits)).await {
+        if let Err(error) = self.log().mark_new_voter(NewVoterMark::Set(Forgotten::OlderCopy)).await {
             self.warn_once(format!(
                 "cannot store that this node is an older copy, so it would lead again after a restart: {:#}",
                 EngineError::from(error)

@@ -47,6 +47,8 @@ impl Follower {
         let FetchState { election, durable, high_watermark, is_marked_new } = self.member.log().fetch_state();
         self.member.check_is_no_leader(election)?;
 
+        // After a restart, no high watermark lets the leader answer at once. But an only voter must hear of a commit that it lacks.
+        let high_watermark = high_watermark.or_else(|| self.member.inner.contact.lock().denied_commit);
         let high_watermark =
             if is_marked_new { NEW_VOTER } else { high_watermark.unwrap_or(FetchAnswer::NO_HIGH_WATERMARK) };
         let records = Wanted::Records { position: durable, high_watermark };
@@ -180,7 +182,7 @@ impl Follower {
             FetchAnswer::Diverging(_) | FetchAnswer::Snapshot(_) => FetchAnswer::NO_HIGH_WATERMARK,
         };
         let mut durable_end = asked.end_offset;
-        match log.apply_fetch(leader, asked, reply).await.map_err(|error| explain(error, leader))? {
+        match log.apply_fetch(leader, asked, reply).await.map_err(|error| self.explain(error, leader))? {
             FetchOutcome::Queued(ticket) => durable_end = ticket.durable().await?.end(),
             FetchOutcome::Snapshot(receiver) => self.transfer = Some(receiver),
             FetchOutcome::Truncated(_) | FetchOutcome::Nothing => {}
@@ -208,13 +210,14 @@ impl Follower {
         }
         Ok(())
     }
-}
 
-fn explain(error: FetchError, leader: Leader) -> EngineError {
-    match error {
-        FetchError::Truncate(TruncateError::Committed { given, committed }) => {
-            QuorumError::LeaderLacksCommitted { leader, from: given, committed }.into()
+    fn explain(&self, error: FetchError, leader: Leader) -> EngineError {
+        match error {
+            FetchError::Truncate(TruncateError::Committed { given, committed }) => {
+                self.member.inner.contact.lock().denied_commit = Some(committed);
+                QuorumError::LeaderLacksCommitted { leader, from: given, committed }.into()
+            }
+            error => error.into(),
         }
-        error => error.into(),
     }
 }

@@ -82,7 +82,7 @@ impl Member {
         let term = Term { log: self.log().clone(), epoch: election.epoch };
         let served = serve(&term, &request, timer).await;
         if served.is_err() {
-            self.step_down_without_snapshot(&request, election.epoch);
+            self.step_down_if_snapshot_failed(&request, election.epoch);
         }
 
         // After the end of the term, another leader may have changed what was read.

@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 impl Member {
     /// To be called after this fetch has failed.
-    pub(super) fn step_down_without_snapshot(&self, request: &FetchRequest, epoch: Epoch) {
+    pub(super) fn step_down_if_snapshot_failed(&self, request: &FetchRequest, epoch: Epoch) {
         let Wanted::Records { position, .. } = request.wanted else { return };
         let Some((failed_at, cause)) = self.loader().failure_of_lacking_snapshot() else { return };
 

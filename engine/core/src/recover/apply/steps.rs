@@ -2,7 +2,7 @@
 //!
 //! `lost_end_hints` has already run. The order is:
 //!
-//! 1. Remove temporary files.
+//! 1. Close the folder to other users, and remove temporary files.
 //! 2. Truncate a torn write.
 //! 3. Finish an interrupted delete, or the replacement of the log by a snapshot.
 //! 4. Write the bytes again that may not be on the disk.

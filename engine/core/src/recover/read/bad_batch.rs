@@ -4,7 +4,7 @@
 //! zeros there, too. It is then recognized by its CRC, which one changed bit explains.
 //!
 //! By chance, one bit also explains the CRC of one in 500 torn batches of 1 MB. So that test is left out if `kraftlog.state` says that
-//! the log has written no sector of zeros.
+//! the log has written no sector of zeros. And with the bit corrected, the records must have the lengths of the batch.
 
 use crate::files::steps::SECTOR_BYTES;
 use crate::files::zeros::is_zero;
@@ -86,7 +86,7 @@ impl BadBatch<'_> {
         if self.has_lost_header_sector() {
             return Written::WithoutSector;
         }
-        if self.has_changed_known_byte() || self.has_changed_length() {
+        if self.has_changed_known_byte() || self.has_all_its_bytes() {
             return Written::Completely;
         }
 
@@ -133,7 +133,7 @@ impl BadBatch<'_> {
     }
 
     /// The CRC or the records show where the batch ends, although its length may say otherwise.
-    fn has_changed_length(&self) -> bool {
+    fn has_all_its_bytes(&self) -> bool {
         self.crc_fits_data()
             || self.crc_fits_up_to_next_offset()
             || self.size_by_records().is_some_and(|size| BatchHeader::frame(self.bytes).ok() != Some(size))
@@ -201,8 +201,23 @@ impl BadBatch<'_> {
 
     /// True if a bit of the CRC, or one in a sector with data, explains the `difference` between the two CRCs.
     fn one_bit_explains(&self, size: usize, difference: u32) -> bool {
-        let changed = bytes_after_one_wrong_bit(size - CRC_FROM, difference).map(|after| size - 1 - after);
-        difference.is_power_of_two() || changed.is_some_and(|at| self.is_in_written_sector(at))
+        if difference.is_power_of_two() {
+            return true;
+        }
+        let Some(bits_after) = bits_after_one_wrong_bit(size - CRC_FROM, difference) else { return false };
+        let at = size - 1 - bits_after / 8;
+
+        let mut corrected = self.bytes[..size].to_vec();
+        corrected[at] ^= 0x80 >> (bits_after % 8);
+        self.is_in_written_sector(at) && BadBatch { bytes: &corrected, ..*self }.has_whole_records()
+    }
+
+    fn has_whole_records(&self) -> bool {
+        let is_plain = |header: BatchHeader| {
+            header.records_count > 0 && matches!(header.compression(), Ok(Compression::None))
+        };
+        !self.header_without_length().is_some_and(is_plain)
+            || self.size_by_records() == Some(self.bytes.len())
     }
 
     fn is_in_written_sector(&self, at: usize) -> bool {
@@ -229,9 +244,9 @@ fn difference_of_each_bit() -> impl Iterator<Item = u32> {
     std::iter::successors(Some(CRC_POLYNOMIAL), |last| Some((last >> 1) ^ ((last & 1) * CRC_POLYNOMIAL)))
 }
 
-/// Searches `len` bytes for the bit that explains the difference of two CRCs. Returns the number of bytes after it.
-fn bytes_after_one_wrong_bit(len: usize, difference: u32) -> Option<usize> {
-    difference_of_each_bit().take(len * 8).position(|one| one == difference).map(|bits| bits / 8)
+/// Searches `len` bytes for the bit that explains the difference of two CRCs. Returns the number of bits after it; the highest one of a byte is its last.
+fn bits_after_one_wrong_bit(len: usize, difference: u32) -> Option<usize> {
+    difference_of_each_bit().take(len * 8).position(|one| one == difference)
 }
 
 /// True if other values of the last `len` bytes explain the difference of two CRCs. Four bytes explain each one.
@@ -244,6 +259,18 @@ fn last_bytes_explain(len: usize, difference: u32) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_crc_shows_which_bit_has_changed() {
+        let bytes = *b"the bytes of a batch";
+        for bits_after in 0..bytes.len() * 8 {
+            let mut other = bytes;
+            other[bytes.len() - 1 - bits_after / 8] ^= 0x80 >> (bits_after % 8);
+
+            let difference = crc::crc32c(&bytes) ^ crc::crc32c(&other);
+            assert_eq!(bits_after_one_wrong_bit(bytes.len(), difference), Some(bits_after));
+        }
+    }
 
     #[test]
     fn a_crc_shows_whether_only_the_last_bytes_have_changed() {

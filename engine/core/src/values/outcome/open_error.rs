@@ -364,7 +364,9 @@ pub enum OpenError {
     },
     /// [`open_alone`](crate::MetadataLog::open_alone) has found damage.
     #[error(
-        "the log in {} is damaged, and `kraftlog repair` does not change a log of your own records; keep the directory, and put a backup into a new one. The cause has advice for a node of a quorum, which does not apply",
+        "the log in {} is damaged, and `kraftlog repair` does not change a log of your own records; keep a copy of the directory, and put a backup in its place. \
+         To give up the records from the damage on instead, open it once with `MetadataLog::open` and the `role` `Observer`, and close it. \
+         The cause has advice for a node of a quorum, which does not apply",
         path.display()
     )]
     #[non_exhaustive]

@@ -3,7 +3,7 @@
 use super::Running;
 use crate::member::nodes::*;
 use crate::support::each_seed;
-use futures_util::future::select;
+use futures_util::future::{Either, select};
 use kraftlog::prelude::*;
 use kraftlog::quorum::Request;
 use std::cell::RefCell;
@@ -15,9 +15,18 @@ use std::rc::Rc;
 // earlier vote had deposed."
 #[test]
 fn a_late_fetch_of_the_next_leader_does_not_let_a_formatted_voter_commit_for_the_old_one() {
+    assert!(!deposed_leader_commits(9000));
+    // So the wait is what prevents it.
+    assert!(deposed_leader_commits(15_000));
+}
+
+fn deposed_leader_commits(late_ms: u64) -> bool {
     let mut quorum = Running::new(1, 3);
     let [one, two, three] = [0, 1, 2].map(|at| quorum.nodes[at].clone());
-    let deposed = quorum.place.run(lead(&one, &[&two, &three]));
+    drop(quorum.place.run(lead(&three, &[&one, &two])));
+
+    // A leader that had seen the old disk would notice the new one by its directory id.
+    let deposed = quorum.place.run(lead(&one, &[&three]));
     let late = three.follower().request().unwrap();
     let _successor = quorum.place.run(lead(&three, &[&two]));
 
@@ -25,14 +34,14 @@ fn a_late_fetch_of_the_next_leader_does_not_let_a_formatted_voter_commit_for_the
     quorum.cut_off.set(Some(2));
     let test = async {
         let commit = deposed.append([topic("lost")]).unwrap();
-        quorum.sleep(9000).await;
+        quorum.sleep(late_ms).await;
         let _ = one.answer_fetch(late, async {}).await.unwrap();
-        assert!(quorum.timeout(30_000, commit.committed()).await.is_none());
+        quorum.timeout(30_000, commit.committed()).await.is_some_and(|committed| committed.is_ok())
     };
 
     // Only the formatted voter runs its loop. The old leader is paused, so it does not step down.
     let (test, run) = (pin!(test), quorum.run_node(1, pending()));
-    quorum.place.run(select(test, Box::pin(run)));
+    matches!(quorum.place.run(select(test, Box::pin(run))), Either::Left((true, _)))
 }
 
 #[test]

@@ -77,7 +77,7 @@ fn room_waits_for_the_followers_while_half_of_the_bytes_of_the_queue_are_not_com
     let quorum = limited(2, |options| options.queue_bytes_max = 20_000);
     quorum.run(async {
         let (leader, leadership) = quorum.settled().await;
-        quorum.delay(1 - leader, Delay { name: "", sync_ms: 1500 });
+        quorum.delay(1 - leader, Delay { name: ".log", sync_ms: 1500 });
 
         // Each batch has about 100 bytes.
         let mut appends = 0;

@@ -2,11 +2,11 @@
 
 use super::records::{Located, Records};
 use crate::offline::finding::Finding;
-use crate::offline::kind::{Kind, Verdict};
+use crate::offline::kind::{Kind, Remedy, Verdict};
 use crate::offline::report::NodeReport;
 use kraftlog_codecs::names;
 use kraftlog_core::inspect::LogFiles;
-use kraftlog_core::internal::{Inspected, outdated_vote, voter_ids};
+use kraftlog_core::internal::{Inspected, OLDER_COPY, outdated_vote, voter_ids};
 use kraftlog_core::snapshot::checkpoint_path;
 use kraftlog_core::{LogConfig, Offset, VoterSet};
 use std::collections::{BTreeMap, BTreeSet};
@@ -46,14 +46,23 @@ pub(super) fn check(
     report.add_all(newest.map(addresses).unwrap_or_default());
     report.add_all(other_directory(report));
     report.add_all(vote(found, report));
-    report.add_all(found.new_voter_mark().map(|path| {
-        Finding::new(
-            Kind::NewVoter,
+    report.add_all(mark(found));
+}
+
+fn mark(found: &LogFiles) -> Option<Finding> {
+    if let Some(path) = found.older_copy_mark() {
+        let expected = "a log with all committed records";
+        let finding = Finding::new(
+            Kind::LostRecords,
             path,
-            "a voter that is up to date",
-            "the mark of one that may have forgotten votes or records",
-        )
-    }));
+            expected,
+            "the mark of an only voter that lacks some which a replica has",
+        );
+        return Some(Finding { remedy: Remedy::Operator(OLDER_COPY), ..finding });
+    }
+
+    let found_text = "the mark of one that may have forgotten votes or records";
+    Some(Finding::new(Kind::NewVoter, found.new_voter_mark()?, "a voter that is up to date", found_text))
 }
 
 fn jump(before: &Located<VoterSet>, after: &Located<VoterSet>) -> Option<Finding> {

@@ -2,7 +2,7 @@
 
 use super::error::{BYTES_MAX, ReportError};
 use super::fields::LogReport;
-use super::{problems, saved_text};
+use super::{find_report, problems};
 use crate::offline::{Survey, SurveyError, SurveyPool};
 use kraftlog_codecs::names::{METADATA_PARTITION_DIR, Name};
 use kraftlog_core::NodeId;
@@ -45,15 +45,15 @@ impl ReportFile {
     /// [`ReportError`], also if it has neither a log nor the survey of a stopped broker.
     pub fn read(path: &Path, pool: &mut SurveyPool) -> Result<ReportFile, ReportError> {
         let file = read_bytes(path)?;
-        let json = saved_text::report_in(&file)?;
+        let json = find_report::report_in(&file)?;
         let content: Content = serde_json::from_str(&json)
-            .map_err(|error| ReportError::Syntax { text: saved_text::wrong_field(&error.to_string()) })?;
+            .map_err(|error| ReportError::Syntax { text: find_report::wrong_field(&error.to_string()) })?;
         if let Some(log) = &content.metadata_log {
             check(log)?;
         }
 
         let mut survey = Survey::from_report(json.as_bytes()).map_err(|error| match error {
-            SurveyError::Syntax { text } => SurveyError::Syntax { text: saved_text::wrong_field(&text) },
+            SurveyError::Syntax { text } => SurveyError::Syntax { text: find_report::wrong_field(&text) },
             other => other,
         })?;
         let running_broker = survey.take_if(|survey| survey.running).map(|survey| NodeId(survey.node_id));

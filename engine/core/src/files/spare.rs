@@ -1,6 +1,6 @@
 //! The file with which a log that is alone keeps space for the day when its disk is full.
 //!
-//! Only its length matters, and a crash may leave any length. `lane/log_lane/reserve.rs` says when it is used.
+//! Only its length matters, and a crash may leave any length. `lane/log_lane/spare.rs` says when it is used.
 
 use crate::files::steps::FILE_MODE;
 use bytes::Bytes;
@@ -8,31 +8,31 @@ use kraftlog_io::{Disk, File, IoError, IoErrorKind, OpenHow, atomic};
 use std::path::Path;
 
 /// In the folder of the log.
-pub(crate) const RESERVE_FILE: &str = "kraftlog.reserve";
+pub(crate) const SPARE_FILE: &str = "kraftlog.spare";
 
 /// A snapshot and the small files need a few blocks. But xfs creates no file unless some hundred KiB are free.
-const RESERVE_BYTES: u64 = 1 << 20;
+pub(crate) const SPARE_BYTES: u64 = 1 << 20;
 const PIECE_BYTES_MIN: u64 = 4096;
 
 /// Gives the file its full length, durably. On a full disk, this fails, and the file keeps the space that it has got.
-pub(crate) async fn fill_reserve(disk: &dyn Disk, part_dir: &Path) -> Result<(), IoError> {
-    let path = part_dir.join(RESERVE_FILE);
+pub(crate) async fn fill_spare(disk: &dyn Disk, part_dir: &Path) -> Result<(), IoError> {
+    let path = part_dir.join(SPARE_FILE);
     let how = match disk.stat(&path).await? {
-        Some(entry) if entry.len >= RESERVE_BYTES => return Ok(()),
+        Some(entry) if entry.len >= SPARE_BYTES => return Ok(()),
         Some(_) => OpenHow::Write,
         None => OpenHow::CreateNew { mode: FILE_MODE },
     };
 
     let file = disk.open(&path, how).await?;
-    let extended = extend(&*file, RESERVE_BYTES.min(file.len_max())).await;
+    let extended = extend(&*file, SPARE_BYTES.min(file.len_max())).await;
     file.sync_all().await?;
     disk.sync_dir(part_dir).await?;
     extended
 }
 
 /// Removes the file. Some file systems free its space only with the sync that follows.
-pub(crate) async fn release_reserve(disk: &dyn Disk, part_dir: &Path) -> Result<(), IoError> {
-    atomic::remove_durably(disk, &part_dir.join(RESERVE_FILE)).await
+pub(crate) async fn release_spare(disk: &dyn Disk, part_dir: &Path) -> Result<(), IoError> {
+    atomic::remove_durably(disk, &part_dir.join(SPARE_FILE)).await
 }
 
 /// A write that does not fit may write nothing, so smaller ones follow.

@@ -1,0 +1,78 @@
+//! The spare file of a log that is alone: the space with which it can free records on a full disk.
+//!
+//! Records take no new space unless the spare file is complete. So the program cannot fill the disk beyond the point from which it can
+//! drain its log. A snapshot or a removal that finds no space borrows the spare file. The space comes back with the removal, which replaces
+//! files by others of about the same size, also if no segment is removed.
+
+use crate::files::spare::{SPARE_BYTES, SPARE_FILE, fill_spare, release_spare};
+use crate::lane::shared::ops::Lend;
+use crate::lane::shared::state::{LogLane, Spare};
+use kraftlog_io::{IoError, Op};
+
+impl LogLane {
+    /// To be called before a group that may need new space. It writes what a full disk has delayed.
+    pub(crate) async fn keep_spare(&mut self) -> Result<(), IoError> {
+        match self.spare {
+            Spare::NotKept | Spare::Complete => Ok(()),
+            Spare::Short => self.complete_spare().await,
+            Spare::Lent => {
+                let path = self.shared.part_dir.join(SPARE_FILE);
+                Err(IoError::new(Op::Write, path, std::io::ErrorKind::StorageFull))
+            }
+        }
+    }
+
+    pub(crate) async fn begin_loan(&mut self, when: Lend) {
+        self.loans += 1;
+
+        let is_needed = when == Lend::Always
+            || self.disk.free_bytes(&self.shared.part_dir).await.is_ok_and(|free| free < SPARE_BYTES);
+        if is_needed && self.shared.fenced().is_none() {
+            // The borrower meets the same error.
+            let _ = self.lend_spare().await;
+        }
+    }
+
+    pub(crate) async fn end_loan(&mut self) {
+        self.loans -= 1;
+        if self.loans == 0 {
+            self.take_spare_back().await;
+        }
+    }
+
+    pub(crate) async fn refill_spare(&mut self) {
+        if self.spare == Spare::Short {
+            self.take_spare_back().await;
+        }
+    }
+
+    /// Frees all space that the log can do without. No append takes it before [`take_spare_back`](LogLane::take_spare_back).
+    pub(crate) async fn lend_spare(&mut self) -> Result<(), IoError> {
+        self.spare = Spare::Lent;
+        self.free_space().await?;
+
+        let released = release_spare(&*self.disk, &self.shared.part_dir).await;
+        released.inspect_err(|cause| self.fence_if_unknown(cause))
+    }
+
+    /// Takes as much space as there is, before another program does. The next append takes the rest, or gets the error.
+    pub(crate) async fn take_spare_back(&mut self) {
+        if matches!(self.spare, Spare::Short | Spare::Lent) && self.shared.fenced().is_none() {
+            self.spare = Spare::Short;
+            let _ = self.complete_spare().await;
+        }
+    }
+
+    async fn complete_spare(&mut self) -> Result<(), IoError> {
+        self.fence_if_other_dir().await?;
+        let filled = fill_spare(&*self.disk, &self.shared.part_dir).await;
+        filled.inspect_err(|cause| self.fence_if_unknown(cause))?;
+
+        // An epoch may have begun without space for this file.
+        if self.shared.contents.with(|contents| self.epochs_are_missing(contents)) {
+            self.write_epochs().await?;
+        }
+        self.spare = Spare::Complete;
+        Ok(())
+    }
+}
