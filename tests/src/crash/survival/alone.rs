@@ -83,7 +83,9 @@ impl Running for Alone<'_> {
             let mut writer = self.log.create_snapshot(id).await?;
             writer.append(&Vec::from_iter(state.iter().map(|record| &record.0))).await?;
             writer.freeze().await?;
-            Ok(self.log.delete_before(id).await.map(drop)?)
+
+            // The log must stop at the snapshot.
+            self.log.free_before(self.log.end_offset()).await.map(drop)
         })
     }
 
