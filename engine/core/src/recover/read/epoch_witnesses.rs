@@ -17,8 +17,8 @@ pub(super) fn other_epoch(found: &FoundDir, batch: &Batch<'_>, before: Option<Ep
     if let Some(recorded) = state.and_then(|state| state.epoch_of_batch(Offset(base))) {
         return (recorded != epoch).then_some(recorded);
     }
-    if state.is_some_and(|state| base < state.durable_end.0) {
-        // It is before the log start.
+    if state.is_some_and(|state| base < state.durable_end.0 || state.intent.is_some()) {
+        // It is before the log start, or a snapshot replaces it.
         return None;
     }
 
