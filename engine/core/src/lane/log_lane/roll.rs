@@ -1,6 +1,6 @@
 //! When a new active segment begins, and how.
 //!
-//! Order: truncate the reserve of the old segment and sync it; create the new files; sync the directory; `kraftlog.state`; then
+//! Order: truncate the reserve of the old segment and sync it; create the new files; sync the directory; usually `kraftlog.state`; then
 //! the first write. A crash leaves the old segment complete, and perhaps an empty new one.
 
 use crate::contents::checked::Summaries;
@@ -68,8 +68,7 @@ impl LogLane {
         };
         disk.sync_dir(part_dir).await.inspect_err(|cause| self.fence_if_unknown(cause))?;
         self.active = next;
-        // Otherwise the next open could not notice that this segment is gone.
-        self.state_file.announced.withdraw();
+        self.state_file.rolled();
         shared.contents.change_quietly(|contents| contents.roll());
         Metrics::add(&shared.metrics.segments_rolled, 1);
         tracing::debug!(target: target!(), %base, "new segment");

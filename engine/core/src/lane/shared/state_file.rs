@@ -19,6 +19,8 @@ const PART_OF_TIME: u32 = 20;
 const DELAY_MAX: Duration = Duration::from_secs(30);
 /// After a crash, open reads the later bytes, and writes them again.
 const BYTES_SINCE_MAX: u64 = 64 << 20;
+/// A log that writes this much between two replacements would spend a twentieth of its time on one for each segment.
+const FAST_BYTES_SINCE: u64 = 4 << 20;
 
 /// What the lane knows about `kraftlog.state`.
 #[derive(Debug, Default)]
@@ -52,6 +54,13 @@ impl StateFile {
         self.lags_since.get_or_insert(now);
         self.bytes_since += bytes;
         (self.appended_at, self.group_took) = (now, took);
+    }
+
+    /// The next open notices that a new segment is gone only if the file names it. A fast log leaves that to the next replacement.
+    pub(crate) fn rolled(&mut self) {
+        if self.bytes_since < FAST_BYTES_SINCE {
+            self.announced.withdraw();
+        }
     }
 
     /// The file has all appends.
@@ -165,6 +174,18 @@ mod tests {
         assert_eq!(file.due_at(), Some(ms(38_000)));
         file.replaced(ms(2));
         assert_eq!(file.due_at(), None);
+    }
+
+    #[test]
+    fn only_a_fast_log_begins_a_segment_without_a_replacement() {
+        for (bytes, stays) in [(1 << 20, false), (8 << 20, true)] {
+            let mut file = StateFile::default();
+            file.announced.epochs.push(EpochEntry { epoch: 1, start_offset: 0 });
+            file.appended(bytes, ms(1), ms(0));
+
+            file.rolled();
+            assert_eq!(file.announced.includes(std::iter::empty(), 0), stays);
+        }
     }
 
     #[test]
