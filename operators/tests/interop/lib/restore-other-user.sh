@@ -1,4 +1,5 @@
 # Sourced by ../restore: kraftlog and Kafka run as two ordinary users of one group, with the umask 002.
+# shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of the other files in this folder
 
 as_operator() { # ARGUMENT...: runs kraftlog as a user who cannot give files to the user of Kafka
     where=$dir/kraftlog.out
