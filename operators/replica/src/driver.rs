@@ -68,12 +68,7 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
             seed: self.directory.rt.random(),
         };
         let restarted = self.directory.restart(&self.config).await?;
-        self.directory
-            .on_disk(async |disk, dir| {
-                earlier::protect(disk, dir).await;
-                Ok(())
-            })
-            .await?;
+        self.directory.on_disk(async |disk, dir| earlier::protect(disk, dir).await).await?;
 
         match restarted {
             Restarted::Copy(node) => self.open(*node).await?,

@@ -46,8 +46,10 @@ pub(crate) async fn save(disk: &dyn Disk, dir: &Path, log: &MetadataLog) -> Resu
 }
 
 /// Keeps other users from the states that an earlier release has saved in `dir`.
-pub(crate) async fn protect(disk: &dyn Disk, dir: &Path) {
-    kraftlog_core::internal::protect_records(disk, &dir.join(EARLIER_STATES)).await;
+pub(crate) async fn protect(disk: &dyn Disk, dir: &Path) -> Result<(), IoError> {
+    // Usually there is no such folder. The observer owns it, so any other error means a file system without modes.
+    let _ = disk.exclude_others(&dir.join(EARLIER_STATES)).await;
+    Ok(())
 }
 
 pub(crate) async fn remove(disk: &dyn Disk, state: &Path) -> Result<(), IoError> {
