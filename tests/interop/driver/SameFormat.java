@@ -39,6 +39,7 @@ final class SameFormat {
     /** Returns the first difference, or null. NODE is the voter that has a random directory id, or -1. */
     private static String differ(Path kafka, Path ours, int node) throws Exception {
         TreeMap<String, String> k = tree(kafka), o = tree(ours);
+        k.replaceAll(SameFormat::ourMode);
         if (!k.equals(o)) return "names and modes: Kafka " + k + ", ours " + o;
         for (String name : k.keySet()) {
             Path kf = kafka.resolve(name), of = ours.resolve(name);
@@ -65,6 +66,12 @@ final class SameFormat {
 
     private static String around(byte[] b, int at) {
         return Json.hex(ByteBuffer.wrap(b, Math.min(b.length, Math.max(0, at - 8)), Math.min(b.length, at + 24) - Math.min(b.length, Math.max(0, at - 8))));
+    }
+
+    /** The mode that kraftlog gives to a file for which Kafka takes this one: the group can read records, and other users cannot. */
+    private static String ourMode(String name, String mode) {
+        if (name.endsWith("bootstrap.checkpoint") || name.endsWith("__cluster_metadata-0")) return mode.substring(0, 6) + "---";
+        return name.endsWith(".checkpoint") ? "r--r-----" : mode;
     }
 
     /** Lists names and modes, without `.lock`, which only our program may leave. */
