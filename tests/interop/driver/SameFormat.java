@@ -16,7 +16,7 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * Compares two directories that Kafka and kraftlog formatted with the same arguments: names, modes, and bytes.
+ * Compares two directories that Kafka and kraftlog formatted with the same arguments: names, modes (see ourMode), and bytes.
  * The bytes that must differ are set to zero first: random directory ids, times, and the checksums over them.
  */
 final class SameFormat {

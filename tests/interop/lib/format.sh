@@ -74,8 +74,8 @@ format_all() { # formats a directory for each mode with both programs; one JVM r
     driver same-format "$pairs" >"$work/format/results" 2>"$work/format/results.err"
 }
 
-# With the same arguments, both programs must write the same names, modes, and bytes, and print the same text. Not compared are the file
-# `.lock`, and the bytes that must differ, which driver/SameFormat.java names.
+# With the same arguments, both programs must write the same names and bytes, and print the same text. Not compared are the file
+# `.lock`, and the bytes that must differ. driver/SameFormat.java names those, and the modes that kraftlog makes stricter.
 format_same() { # compares the two directories and outputs; the mode is the end of case_name
     local mode=${case_name#format/} dir
     dir=$work/format/$mode where=$work/format/$mode
@@ -89,7 +89,7 @@ format_same() { # compares the two directories and outputs; the mode is the end 
     # Kafka prints the lines for several directories in hash order. It also prints salts and keys, which we never do.
     diff <(sed -E "s#$dir/kafka/#DIR/#g; s/(salt|storedKey|serverKey)=\[[^]]*\]/\1=(redacted)/g" "$dir/kafka.out" | sort) <(sed "s#$dir/ours/#DIR/#g" "$dir/ours.out" | sort) >"$dir/output.diff" ||
         { why="the output differs: $(head -3 "$dir/output.diff" | cut -c1-300 | tr '\n' ' ')"; return 1; }
-    said="same names, modes, bytes, and output as Kafka"
+    said="same names, bytes, and output as Kafka, and the expected modes"
 }
 
 # Each result must equal the directory that Kafka's tool writes without a kill. Needs strace.
@@ -113,7 +113,7 @@ format_interrupted() { # kills the command before each step that changes files, 
     where=$dir/results
     driver same-format "$dir/pairs" >"$where" 2>"$dir/results.err"
     [ "$(grep -c 'same$' "$where")" -eq $count ] && [ $count -gt 0 ] || { why="$count kills; $(grep -vm1 'same$' "$where")"; return 1; }
-    said="killed at $count steps; after the second run, the same names, modes, and bytes as Kafka"
+    said="killed at $count steps; after the second run, the same names and bytes as Kafka, and the expected modes"
 }
 
 was_complete() { # PROPERTIES: the second run was refused because the first one was killed after it had formatted everything
