@@ -119,6 +119,7 @@ install_basics() {
     cargo fmt --version >/dev/null 2>&1 || rustup component add rustfmt
     cargo clippy --version >/dev/null 2>&1 || rustup component add clippy
     for program in age curl strace; do (need_program "$program" "$program") || true; done
+    (need_program mkfs.xfs xfsprogs) || true
     need_nextest
     cargo fetch --locked
 }
