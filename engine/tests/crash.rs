@@ -128,6 +128,7 @@ const QUORUM_EVENTS: &[&str] = &[
     "quorum check failed",
     "progress",
     "one-way links for ever",
+    "clock jumps",
     "start without quorum-state",
     "append acknowledged",
     "append in a shared batch acknowledged",

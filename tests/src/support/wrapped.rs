@@ -164,7 +164,15 @@ pub fn wrap_lanes(
     inner: Arc<dyn Rt>,
     wrap: impl Fn(&str, LaneFn) -> Result<LaneFn> + Send + Sync + 'static,
 ) -> Arc<dyn Rt> {
-    Arc::new(WrappedRt { inner, wrap })
+    Arc::new(WrappedRt { inner, wrap, wall_clock: Box::new(|now| now) })
+}
+
+/// A runtime whose wall clock shows what `wall_clock` makes of the right time.
+pub fn with_wall_clock(
+    inner: Arc<dyn Rt>,
+    wall_clock: impl Fn(Duration) -> Duration + Send + Sync + 'static,
+) -> Arc<dyn Rt> {
+    Arc::new(WrappedRt { inner, wrap: |_: &str, lane| Ok(lane), wall_clock: Box::new(wall_clock) })
 }
 
 /// The message of [`inject_panic`].
@@ -197,6 +205,7 @@ fn until_injected_panic(lane: LaneFn) -> LaneFn {
 struct WrappedRt<W> {
     inner: Arc<dyn Rt>,
     wrap: W,
+    wall_clock: Box<dyn Fn(Duration) -> Duration + Send + Sync>,
 }
 
 impl<W: Fn(&str, LaneFn) -> Result<LaneFn> + Send + Sync> Rt for WrappedRt<W> {
@@ -219,7 +228,7 @@ impl<W: Fn(&str, LaneFn) -> Result<LaneFn> + Send + Sync> Rt for WrappedRt<W> {
         self.inner.yield_now()
     }
     fn now(&self) -> Duration {
-        self.inner.now()
+        (self.wall_clock)(self.inner.now())
     }
     fn monotonic(&self) -> Duration {
         self.inner.monotonic()

@@ -3,6 +3,7 @@
 
 use crate::contents::commit_times::CommitTimes;
 use crate::sync::budget::{Budget, Share};
+use crate::values::config::ANSWER_BYTES_MAX;
 use crate::values::election::{ReplicaKey, majority_of, one_of_each_majority};
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use kraftlog_codecs::uuid::Uuid;
@@ -16,9 +17,6 @@ const REPLICAS_MAX: usize = 4096;
 const OBSERVER_BYTES_MAX: usize = 64 << 20;
 /// A voter that restarts can fetch during two announcements that fail.
 const ANNOUNCEMENTS_UNTIL_WARNING: u32 = 3;
-/// What a link of 0.5 Mbit/s carries for sure from one check to the next, with Kafka's timers. Up to two thirds of
-/// its bytes are lost while the follower doubles its time limit.
-const BYTES_PER_CHECK: usize = 48 << 10;
 
 /// The replicas that have fetched in one epoch.
 #[derive(Debug)]
@@ -32,7 +30,7 @@ pub(crate) struct Replicas {
     /// The voters are about to get directory ids; see [`Replicas::follow_upgrade`].
     is_upgrading: bool,
     /// A large answer to an observer has a share of it. The leader cannot see when that answer has arrived. So the
-    /// share ends with the next fetch of that observer, when it is silent, or when its time in transit is over.
+    /// share ends when that observer tells so, when it is silent, or when [others need it](Replicas::free_a_share).
     pub(crate) observer_bytes: Arc<Budget>,
     /// They are here because they end with the leadership.
     pub(super) commit_times: CommitTimes,
@@ -96,9 +94,6 @@ struct Progress {
     answered_at: Option<Duration>,
     round_trip: Duration,
     share: Option<Share>,
-    /// The number of checks for which a large answer may still be in transit. A smaller answer lowers it, and
-    /// only progress renews it.
-    checks_in_transit: Option<usize>,
     is_unreachable: bool,
     /// The announcements in a row that have failed although it has fetched.
     unanswered: u32,
@@ -208,18 +203,20 @@ impl Replicas {
         self.fetches += 1;
         let progress = self.fetched.entry(key).or_default();
         progress.caught_up_ms = report.caught_up_ms(progress.last).or(progress.caught_up_ms);
+        // A fetch for the same bytes may run beside their transfer.
+        progress.share.take_if(|_| {
+            (report.end, report.snapshot_part) != (progress.last.end, progress.last.snapshot_part)
+        });
         (progress.last, progress.last_fetch) = (report, self.fetches);
 
         let (end, snapshot_part) = progress.furthest;
         progress.furthest = (end.max(report.end), snapshot_part.max(report.snapshot_part));
-        if progress.furthest != (end, snapshot_part) {
-            (progress.has_advanced, progress.checks_in_transit) = (true, None);
-        }
+        progress.has_advanced |= progress.furthest != (end, snapshot_part);
 
         if let (Some(answered_at), Some(now)) = (progress.answered_at.take(), report.at) {
             progress.round_trip = now.monotonic.saturating_sub(answered_at);
         }
-        (progress.heard, progress.share) = (report.at, None);
+        progress.heard = report.at;
 
         progress.new_since.take_if(|_| report.can_vote);
         progress.is_new &= !report.can_vote;
@@ -228,13 +225,21 @@ impl Replicas {
         progress.awaited_end.take_if(|end| report.has_caught_up(*end)).is_some()
     }
 
-    /// Notes a fetch of an older epoch, such as a probe. It shows only that a known replica is alive.
-    pub(crate) fn note_probe(&mut self, voters: &[ReplicaKey], replica: ReplicaKey, at: Moment) {
+    /// Notes a fetch of an older epoch, such as a probe. It shows only that a known replica is alive, and whether
+    /// it has received its last answer.
+    pub(crate) fn note_probe(
+        &mut self,
+        voters: &[ReplicaKey],
+        replica: ReplicaKey,
+        has_answer: bool,
+        at: Moment,
+    ) {
         if self.progress_of(voters, replica).is_some()
             && self.admit(voters, replica)
             && let Some(progress) = self.progress_of(voters, replica)
         {
             (progress.heard, progress.has_fetched_since_check) = (Some(at), true);
+            progress.share.take_if(|_| has_answer);
         }
     }
 
@@ -249,10 +254,23 @@ impl Replicas {
     ) {
         let Some(progress) = self.progress_of(voters, replica) else { return };
         share.iter_mut().for_each(|share| share.shrink_to(bytes));
-        (progress.answered_at, progress.share) = (Some(at), share);
-        if bytes > 0 {
-            let checks = bytes / BYTES_PER_CHECK;
-            progress.checks_in_transit = Some(checks.min(progress.checks_in_transit.unwrap_or(checks)));
+        (progress.answered_at, progress.share) = (Some(at), share.filter(|_| bytes > 0));
+    }
+
+    /// The share of an observer that asks for the same bytes again.
+    pub(crate) fn take_share(&mut self, replica: ReplicaKey) -> Option<Share> {
+        self.fetched.get_mut(&replica)?.share.take()
+    }
+
+    /// Ends the oldest shares until one more answer fits. So observers on slow links keep no other one waiting. If the
+    /// link of the leader is the slow one, the bytes in transit grow only by that answer.
+    pub(crate) fn free_a_share(&mut self) {
+        let mut holders =
+            Vec::from_iter(self.fetched.values_mut().filter(|progress| progress.share.is_some()));
+        holders.sort_unstable_by_key(|progress| progress.answered_at);
+
+        for progress in holders {
+            progress.share.take_if(|_| self.observer_bytes.used() + ANSWER_BYTES_MAX > OBSERVER_BYTES_MAX);
         }
     }
 
@@ -384,36 +402,28 @@ impl Replicas {
         })
     }
 
-    /// True if a majority has the records below `end`, has come closer to them since the last call, or may
-    /// still be receiving a large answer.
+    /// True if a majority has the records below `end`, or has come closer to them since this was last true.
     pub(crate) fn take_is_storing(&mut self, voters: &[ReplicaKey], end: Offset) -> bool {
-        let is_storing = self.has_majority(voters, |progress| {
-            progress.last.end >= end || progress.has_advanced || progress.checks_in_transit > Some(0)
-        });
-
-        for progress in self.fetched.values_mut() {
-            progress.has_advanced = false;
-            progress.checks_in_transit = progress.checks_in_transit.map(|checks| checks.saturating_sub(1));
+        let is_storing =
+            self.has_majority(voters, |progress| progress.last.end >= end || progress.has_advanced);
+        if is_storing {
+            self.fetched.values_mut().for_each(|progress| progress.has_advanced = false);
         }
         is_storing
     }
 
     /// Forgets the observers that have not fetched since the last call. Of such a voter, only its end stays known.
-    /// True if a majority has fetched.
-    pub(crate) fn begin_check(&mut self, voters: &[ReplicaKey]) -> bool {
-        let has_majority = self.has_majority(voters, |progress| progress.has_fetched_since_check);
+    pub(crate) fn begin_check(&mut self, voters: &[ReplicaKey]) {
         self.fetched.retain(|key, progress| {
             let has_fetched = std::mem::take(&mut progress.has_fetched_since_check);
             if !has_fetched {
                 (progress.directory_id, progress.new_since, progress.last.can_vote) = (None, None, false);
             }
 
-            progress.share.take_if(|_| progress.checks_in_transit == Some(0));
             progress.awaited_end.take_if(|_| progress.is_overdue);
             progress.is_overdue = progress.awaited_end.is_some();
             has_fetched || voters.contains(key)
         });
-        has_majority
     }
 
     fn has_majority(&self, voters: &[ReplicaKey], counts: impl Fn(&Progress) -> bool) -> bool {

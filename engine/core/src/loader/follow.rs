@@ -95,6 +95,10 @@ impl LoaderLane {
 
             self.advance_to(&step, &mut state)?;
             state.apply(&step).inspect_err(|error| self.keep_records(error, replay.next_offset()))?;
+            if let Some(batch) = of_log {
+                self.published
+                    .change_quietly(|published| published.applied_end = Offset(batch.next_offset()));
+            }
             if let Replayed::Batch(batch) = &step {
                 snapshots::note_begin(&self.log, &self.published, batch);
             }

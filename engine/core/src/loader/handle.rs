@@ -209,6 +209,11 @@ impl Loader {
         self.published.with(|published| (published.replayed.end(), published.image.provenance()))
     }
 
+    /// It rises with each batch, while images can be seconds apart.
+    pub(crate) fn position(&self) -> Offset {
+        self.published.with(|published| published.applied_end.max(published.replayed.end()))
+    }
+
     fn start_with(log: &MetadataLog, identity: Option<Arc<IdentityFiles>>) -> Result<Loader, LoadError> {
         let published = Arc::new(Observed::new(Published::default()));
         let demand = Arc::new(Demand::new());

@@ -20,6 +20,8 @@ pub(super) struct Published {
     pub(super) voters: Option<Arc<VoterSet>>,
     /// It ends after the image while a transaction is open.
     pub(super) replayed: ReplayedState,
+    /// The end of the last batch of the log that the loader has applied, also if no image has it yet.
+    pub(super) applied_end: Offset,
     pub(super) loaded_snapshot: Option<SnapshotId>,
     /// The first offset of a batch whose first record is a Begin marker: the one at the end of the newest snapshot, or else the last one.
     pub(super) begin_batch: Option<Offset>,

@@ -108,9 +108,8 @@ impl MetadataLog {
     }
 
     /// Calls [`Replicas::begin_check`], and wakes a change of the voters that waits for a silent node.
-    /// True if a majority has fetched since the last call.
-    pub(crate) fn check_fetches(&self, epoch: Epoch) -> Option<bool> {
-        self.shared().contents.change(|contents| contents.with_replicas(epoch, Replicas::begin_check))
+    pub(crate) fn forget_silent_replicas(&self, epoch: Epoch) {
+        self.shared().contents.change(|contents| contents.with_replicas(epoch, Replicas::begin_check));
     }
 
     /// In one step: compares the log of a replica with this one, calls `note`, and commits what a majority

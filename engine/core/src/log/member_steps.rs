@@ -69,9 +69,4 @@ impl MetadataLog {
         self.shared().log_queue.push(LogOp::MarkNewVoter { mark, answer })?;
         self.shared().answer(stored).await?
     }
-
-    /// Queues a small durable write, whose age shows a disk that hangs. A closed log ignores this.
-    pub(crate) fn probe_disk(&self) {
-        let _ = self.shared().log_queue.push(LogOp::RenewState);
-    }
 }

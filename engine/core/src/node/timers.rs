@@ -21,7 +21,8 @@ pub(super) const KEYS: [&str; 5] =
 #[non_exhaustive]
 pub struct Timers {
     /// `controller.quorum.fetch.timeout.ms`, 2 s. A voter campaigns if its leader is silent for this long. A
-    /// leader announces itself after half of it, and steps down after one and a half without a majority.
+    /// leader announces itself after half of it, and
+    /// one and a half are the first *period*, after which a leader without progress is replaced.
     pub fetch_timeout: Duration,
     /// `controller.quorum.election.timeout.ms`, 1 s. Without a leader, a voter campaigns after a random time
     /// between once and twice this.
@@ -30,7 +31,7 @@ pub struct Timers {
     /// once, and the others within this time.
     pub election_backoff_max: Duration,
     /// `controller.quorum.request.timeout.ms`, 2 s. The wait for an answer, and for the last commit of a
-    /// leader that stops. After a timeout, the next fetch has twice the time.
+    /// leader that stops. A fetch that takes longer goes on, and gets smaller ones beside it.
     pub request_timeout: Duration,
     /// `controller.quorum.retry.backoff.ms`, 20 ms. The pause after a failed request. It doubles with each
     /// failure in a row, up to 500 ms, or up to 8 s after large answers that could not be stored.
@@ -73,7 +74,7 @@ impl Timers {
         Duration::from_millis(500).min(self.fetch_timeout / 4).min(self.request_timeout / 4)
     }
 
-    /// As in Kafka, a leader needs a fetch of a majority within this time.
+    /// The first period of a wait for progress. As in Kafka, a leader needs a fetch of a majority within this time.
     #[cfg(feature = "loader")]
     pub(crate) fn check_period(&self) -> Duration {
         self.fetch_timeout * 3 / 2

@@ -213,9 +213,10 @@ pub enum QuorumError {
     #[non_exhaustive]
     SlowDisk { write: Duration },
     #[error(
-        "this node lets the others campaign first, because it could not commit as the leader; check that they can fetch from it"
+        "this node does not lead until its loader moves, which is stuck at offset {offset}; check the warnings of the loader, and the disk, the memory, and the file handles of this process"
     )]
-    OthersFirst,
+    #[non_exhaustive]
+    StuckLoader { offset: Offset },
     #[error(
         "this node has stopped leading epoch {epoch}, because a write to {} is not durable after {} ms; check that disk",
         dir.display(),
@@ -301,6 +302,7 @@ impl QuorumError {
             | E::NoMajority { .. }
             | E::HandingOver { .. }
             | E::LeaderCannotStore { .. }
+            | E::StuckLoader { .. }
             | E::LeaderCannotServe { .. }
             | E::MajorityCannotStore { .. } => ErrorKind::LeadershipEnded,
             E::OutcomeUnknown { .. } => ErrorKind::OutcomeUnknown,
@@ -317,7 +319,6 @@ impl QuorumError {
             | E::NotElected { .. }
             | E::NotServed { .. }
             | E::SlowDisk { .. }
-            | E::OthersFirst
             | E::NeedsAllVoters { .. }
             | E::DuplicateVoter { .. }
             | E::AheadOfLeader { .. }

@@ -2,9 +2,9 @@
 //! their roles.
 
 use super::contact::{Contact, News};
-use super::election::setbacks::Setbacks;
 use super::error::QuorumError;
 use super::messages::{Answer, Cluster, Refusal};
+use super::progress::Periods;
 use crate::contents::log::Ends;
 use crate::contents::observed::Observed;
 use crate::contents::vote::VoteChange;
@@ -63,7 +63,7 @@ pub(super) struct Inner {
     pub(super) news: Observed<News>,
     /// `run` holds this lock.
     pub(super) running: futures_util::lock::Mutex<()>,
-    pub(super) setbacks: Mutex<Setbacks>,
+    pub(super) periods: Mutex<Periods>,
     /// A campaign holds this lock. It leaves its candidacy here if it has lost the round of votes.
     pub(super) campaign: futures_util::lock::Mutex<Option<Candidacy>>,
 }
@@ -98,6 +98,7 @@ impl Member {
         let (log, report) = MetadataLog::open(node.metadata_dir(), options).await?;
 
         let config = node.config().clone();
+        let timers = config.timers().unwrap_or_default();
         let directory_id = node
             .identity()
             .directory_id(config.metadata_dir())
@@ -106,7 +107,7 @@ impl Member {
         let inner = Inner {
             key: ReplicaKey { id: config.node_id(), directory_id },
             static_voters: Arc::new(config.static_voters().iter().map(|voter| voter.id).collect()),
-            timers: config.timers().unwrap_or_default(),
+            timers,
             no_op_interval,
             fetch_limits: config.fetch_limits(),
             opened_at: log.rt().monotonic(),
@@ -120,7 +121,7 @@ impl Member {
             contact: Mutex::default(),
             news: Observed::new(News::default()),
             running: futures_util::lock::Mutex::new(()),
-            setbacks: Mutex::default(),
+            periods: Mutex::new(Periods::new(timers)),
             campaign: futures_util::lock::Mutex::new(None),
         };
 
@@ -223,9 +224,9 @@ impl Member {
 
     /// The last reason why this node neither leads nor follows: it has lost a campaign or its majority, no
     /// leader serves it, or a step of [`run`](Member::run) has failed. `None` as soon as it is elected or
-    /// served. Each new reason is also a warning of `tracing`.
+    /// served, unless it has stepped down for a loader that is still stuck. Each new reason is also a warning of `tracing`.
     pub fn obstacle(&self) -> Option<QuorumError> {
-        self.inner.contact.lock().obstacle.clone()
+        self.stuck_loader().or_else(|| self.inner.contact.lock().obstacle.clone())
     }
 
     pub(super) fn note_obstacle(&self, obstacle: QuorumError) {

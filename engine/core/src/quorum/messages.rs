@@ -163,6 +163,9 @@ pub enum Wanted {
 /// What a new voter sends as its high watermark. For a Kafka leader, it is only lower than its own.
 pub(super) const NEW_VOTER: Offset = Offset(-2);
 
+/// The limit in a probe whose sender has received its last answer, and still stores it.
+pub(super) const BYTES_OF_STORING_PROBE: usize = 1;
+
 /// The answer to a fetch, from a node without a leader that has heard of a newer epoch, but has not stored it.
 /// A broker of Kafka then asks another voter. After `NotLeader`, it would stay while this disk
 /// hangs or is full.

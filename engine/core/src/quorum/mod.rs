@@ -19,7 +19,7 @@
 //! socket of its own. Epoch, vote, voters, and offsets are those of the log.
 
 // It takes no lock of the log itself: the files `log/*_steps.rs` have the steps for that.
-// A leadership may call the log while it has locked its draft, its checks, or the setbacks.
+// A leadership may call the log while it has locked its draft, its checks, or the periods.
 
 mod builder;
 mod cluster_id;
@@ -31,6 +31,7 @@ mod follower;
 mod leader;
 mod member;
 mod messages;
+mod progress;
 #[cfg(feature = "metrics")]
 mod publish_metrics;
 mod run;

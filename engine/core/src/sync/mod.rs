@@ -11,8 +11,12 @@ pub(crate) mod channel;
 pub(crate) mod ending;
 pub(crate) mod fence;
 pub(crate) mod guard;
+#[cfg(feature = "loader")]
+pub(crate) mod line;
 pub(crate) mod on_lane;
 pub(crate) mod oneshot;
+#[cfg(feature = "loader")]
+pub(crate) mod period;
 pub(crate) mod queue;
 pub(crate) mod running;
 #[cfg(feature = "loader")]

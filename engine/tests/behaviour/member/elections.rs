@@ -170,22 +170,6 @@ on_every_backend! {
         });
     }
 
-    fn after_three_leaderships_without_a_commit_a_node_lets_the_others_campaign_first(place: &Place) {
-        let [one, two, _] = voters(place);
-        drop(place.run(lead(&one, &[&two])));
-
-        let won = Vec::from_iter((0..25).filter(|_| place.run(campaign(&one, &[&two])).is_some()));
-        assert_eq!(won, [0, 1, 2, 4, 8, 16, 24]);
-        assert!(place.run(campaign(&one, &[&two])).is_none());
-        assert!(matches!(one.obstacle(), Some(QuorumError::OthersFirst)));
-
-        // A commit of any leader ends the back-off.
-        let leadership = (0..8).find_map(|_| place.run(campaign(&one, &[&two]))).unwrap();
-        place.run(while_fetching(&one, &[&two], leadership.activate())).unwrap();
-        drop(leadership);
-        assert!(place.run(campaign(&one, &[&two])).is_some());
-    }
-
     fn no_pre_vote_is_granted_until_the_leader_resigns(place: &Place) {
         let [one, two, three] = voters(place);
         place.run(async {

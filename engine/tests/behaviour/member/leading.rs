@@ -217,7 +217,11 @@ on_every_backend! {
             assert_eq!([announced(), announced()], [vec![3], vec![2, 3]]);
 
             let waiting = one.answer_fetch(two.follower().request().unwrap(), pending());
-            let checks = async { [leadership.check_quorum().is_ok(), leadership.check_quorum().is_ok()] };
+            let checks = async {
+                let at_once = leadership.check_quorum().is_ok();
+                place.rt.sleep(std::time::Duration::from_secs(3)).await;
+                [at_once, leadership.check_quorum().is_ok()]
+            };
             let (answer, ended, checks) = join3(waiting, leadership.ended(), checks).await;
 
             assert_eq!((checks, ended.kind()), ([true, false], ErrorKind::LeadershipEnded));

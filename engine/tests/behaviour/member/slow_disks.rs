@@ -141,6 +141,7 @@ fn a_leader_steps_down_if_its_majority_fetches_but_stores_nothing() {
             fetch_once(&one, &two).await.unwrap();
         }
         check().await.unwrap();
+        check().await.unwrap();
         assert!(matches!(refusal(check().await), QuorumError::MajorityCannotStore { .. }));
 
         // It may be the only node that can be elected.

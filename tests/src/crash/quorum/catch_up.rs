@@ -86,9 +86,7 @@ impl Cluster {
             behind.event("needed voter behind", "");
         }
 
-        // Without faulty nodes, no election has to wait for a slow disk.
-        let elections_ms = if faulty.is_empty() { PROGRESS_MS / 4 } else { PROGRESS_MS };
-        let limit_ms = elections_ms + TRANSFERS_MAX * bytes / bytes_per_ms + parts * REQUEST_TIMEOUT_MS;
+        let limit_ms = PROGRESS_MS + TRANSFERS_MAX * bytes / bytes_per_ms + parts * REQUEST_TIMEOUT_MS;
         self.join_network();
         let ms = self.expect_appends(&faulty, limit_ms).map_err(|what| format!("{case}: {what}"))?;
         behind.event(

@@ -2,12 +2,12 @@
 
 use super::delay::Delays;
 use super::links::Links;
-use super::node::{Memory, Node, Task};
+use super::node::{Memory, Node, Switches, Task};
 use super::setup::{self, Setup};
 use super::world::{Clock, World};
 use super::writes::Writes;
 use super::{leader, running, snapshots, subscriber};
-use crate::support::wrapped::{with_layer, wrap_lanes};
+use crate::support::wrapped::{with_layer, with_wall_clock, wrap_lanes};
 use kraftlog::quorum::Member;
 use kraftlog::{EngineError, NodeId, Offset};
 use kraftlog_io::Rt;
@@ -18,6 +18,7 @@ use std::path::Path;
 use std::rc::{Rc, Weak};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::task::Poll;
 use std::time::Duration;
 
 pub(super) struct Cluster {
@@ -59,6 +60,7 @@ impl Cluster {
             machine.block_on(machine.rt().sleep(Duration::from_millis(1)));
             if let Some(node) = self.world.node(*id) {
                 node.show();
+                node.time_its_write();
             }
         }
         self.world.violation.take().map_or_else(|| self.world.ledger.borrow().check_majority(), Err)
@@ -133,8 +135,8 @@ async fn open(
     let (rt, backend) = machine.upgrade().map(|machine| (machine.rt(), machine.backend())).expect("it runs");
     let delays = Delays { rt, clock: world.clock.clone() };
     let writes = Arc::new(Writes::new(rng.bool()));
-    let lanes_have_run = Arc::new(AtomicBool::new(true));
-    let rt = wrapped_rt(delays.clone(), Arc::clone(&writes), Arc::clone(&lanes_have_run));
+    let switches = Arc::new(Switches { lanes_have_run: AtomicBool::new(true), ..Switches::default() });
+    let rt = wrapped_rt(delays.clone(), Arc::clone(&writes), Arc::clone(&switches));
 
     let builder = Member::builder(world.setup.node_config(id)).runtime(rt, backend);
     let config = setup::log_config(&mut rng, world.has_large_segments.get());
@@ -146,7 +148,7 @@ async fn open(
         world: Rc::clone(world),
         machine,
         writes,
-        lanes_have_run,
+        switches,
         delays,
         slow: [Task::any(&mut rng), Task::any(&mut rng)],
         memory: Memory::default(),
@@ -154,15 +156,21 @@ async fn open(
 }
 
 /// Its lanes can be late, and their writes are copied.
-fn wrapped_rt(delays: Delays, writes: Arc<Writes>, have_run: Arc<AtomicBool>) -> Arc<dyn Rt> {
-    wrap_lanes(Arc::clone(&delays.rt), move |_, lane| {
+fn wrapped_rt(delays: Delays, writes: Arc<Writes>, switches: Arc<Switches>) -> Arc<dyn Rt> {
+    let of_clock = Arc::clone(&switches);
+    let rt = with_wall_clock(Arc::clone(&delays.rt), move |now| of_clock.wall_clock(now));
+
+    wrap_lanes(rt, move |name, lane| {
         let (delays, lane) = (delays.clone(), with_layer(lane, Arc::clone(&writes)));
-        let have_run = Arc::clone(&have_run);
+        let (switches, is_loader) = (Arc::clone(&switches), name == "kraftlog-loader");
 
         Ok(Box::new(move |disk| {
             let mut lane = lane(disk);
             let watched = poll_fn(move |context| {
-                have_run.store(true, Ordering::Relaxed);
+                if is_loader && switches.is_loader_stuck.load(Ordering::Relaxed) {
+                    return Poll::Pending;
+                }
+                switches.lanes_have_run.store(true, Ordering::Relaxed);
                 lane.as_mut().poll(context)
             });
             Box::pin(delays.run(1000, watched))

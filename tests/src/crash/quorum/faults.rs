@@ -7,6 +7,7 @@ use crate::crash::report::Tally;
 use kraftlog::NodeId;
 use kraftlog_io::sim::SimDisk;
 use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
 
 impl Cluster {
     /// What may happen in one millisecond.
@@ -54,6 +55,7 @@ impl Cluster {
             1..80 => self.free_disk(id),
             80..85 => node.spawn(Task::Vote, election::campaign),
             85..90 => self.end_all_timers(),
+            91..94 => self.set_clock(&node),
             _ => {}
         }
     }
@@ -72,6 +74,13 @@ impl Cluster {
             self.world.separated.replace(BTreeSet::from([leader.id]));
             self.end_all_timers();
         }
+    }
+
+    /// The wall clock becomes wrong by up to ten years, in either direction.
+    pub(super) fn set_clock(&mut self, node: &Node) {
+        let seconds = self.rng.i64(-300_000_000..300_000_000) >> self.rng.u8(..28);
+        node.event("clock jumps", format_args!("to {seconds} s ahead"));
+        node.switches.clock_ahead_seconds.store(seconds, Ordering::Relaxed);
     }
 
     fn cut_power(&mut self, id: NodeId) {

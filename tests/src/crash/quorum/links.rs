@@ -75,6 +75,7 @@ impl Node {
             time += step;
         }
         transfer.bytes_left = 0;
+        self.world.note_time(time);
 
         if time > Duration::from_millis(REQUEST_TIMEOUT_MS) {
             self.event("transfer longer than the request timeout", format_args!("{bytes} bytes in {time:?}"));

@@ -14,7 +14,7 @@
 //! - `ledger`: the judge, with the list of the invariants. `view`, `writes`, and `records` bring its observations.
 //! - `delay`, `watchdog`: late tasks, and a thread that is blocked.
 //!
-//! For three simulated seconds, nodes close, die, lose power, have a full disk, and begin elections. The network splits, and it loses,
+//! For three simulated seconds, nodes close, die, lose power, have a full disk or a wrong clock, and begin elections. The network splits, and it loses,
 //! delays, and repeats requests and answers. Futures are dropped, and snapshots are damaged. Leaders read, compare and set,
 //! upgrade a static quorum, change voters and addresses, resign, and leave transactions open.
 //!

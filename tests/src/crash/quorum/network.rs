@@ -8,7 +8,7 @@ use futures_util::task::AtomicWaker;
 use kraftlog::quorum::{Answer, FetchReply, Request, Response};
 use kraftlog::{FetchAnswer, NodeId};
 use std::cell::Cell;
-use std::future::poll_fn;
+use std::future::{pending, poll_fn};
 use std::rc::{Rc, Weak};
 use std::task::Poll;
 use std::time::Duration;
@@ -21,6 +21,9 @@ const REQUEST_TIMEOUTS: [Duration; 2] = [Duration::from_millis(30), Duration::fr
 const FAULT_ONE_IN: u64 = 60;
 /// The same for the requests on links that fail for ever.
 const FAILURE_ONE_IN: u8 = 10;
+
+/// A black hole loses each answer with more bytes of records.
+pub(super) const BLACK_HOLE_BYTES: usize = 400;
 
 /// Where the sender of a request waits.
 struct Inbox {
@@ -63,6 +66,10 @@ impl Node {
         let answer = self.timeout(limit, answer).await?;
 
         if let bytes @ 1.. = payload_bytes(&answer) {
+            if bytes > BLACK_HOLE_BYTES && self.world.has_black_hole(self.id, to) {
+                self.event("large answer lost", format_args!("with {bytes} bytes"));
+                return pending().await;
+            }
             self.receive(to, bytes as u64).await?;
         }
         Some(answer)

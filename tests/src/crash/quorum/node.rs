@@ -17,7 +17,7 @@ use std::mem::Discriminant;
 use std::path::PathBuf;
 use std::pin::pin;
 use std::rc::{Rc, Weak};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
@@ -73,8 +73,19 @@ pub(super) struct Memory {
     pub(super) tasks: RefCell<Vec<Task>>,
     /// Answers that have reached it after its timeout, or for the second time.
     pub(super) strays: Rc<RefCell<Vec<Response>>>,
+    /// The age of its write at the last tick.
+    write_age: Cell<Duration>,
     /// What the ledger has last seen.
     shown: Cell<Option<(Election, Ends)>>,
+}
+
+/// What a node shares with its runtime.
+#[derive(Default)]
+pub(super) struct Switches {
+    /// Since the ledger has last seen this node.
+    pub(super) lanes_have_run: AtomicBool,
+    pub(super) is_loader_stuck: AtomicBool,
+    pub(super) clock_ahead_seconds: AtomicI64,
 }
 
 pub(super) struct Node {
@@ -83,12 +94,18 @@ pub(super) struct Node {
     pub(super) world: Rc<World>,
     pub(super) machine: Weak<Machine>,
     pub(super) writes: Arc<Writes>,
-    /// Since the ledger has last seen this node.
-    pub(super) lanes_have_run: Arc<AtomicBool>,
+    pub(super) switches: Arc<Switches>,
     pub(super) delays: Delays,
     /// In this run, these tasks are delayed much more often than the others.
     pub(super) slow: [Task; 2],
     pub(super) memory: Memory,
+}
+
+impl Switches {
+    pub(super) fn wall_clock(&self, now: Duration) -> Duration {
+        let ahead = self.clock_ahead_seconds.load(Ordering::Relaxed);
+        Duration::new(now.as_secs().saturating_add_signed(ahead), now.subsec_nanos())
+    }
 }
 
 impl Task {
@@ -221,7 +238,7 @@ impl Node {
     pub(super) fn show(&self) {
         // In most ticks, nothing happens. Without a lane, a call can only end a leadership or raise the high watermark.
         let state = Some((self.member.election(), self.member.unchecked_log().ends()));
-        let lanes_have_run = self.lanes_have_run.swap(false, Ordering::Relaxed);
+        let lanes_have_run = self.switches.lanes_have_run.swap(false, Ordering::Relaxed);
         if self.memory.shown.replace(state) == state && !lanes_have_run {
             return;
         }
@@ -232,6 +249,15 @@ impl Node {
             self.writes.take_batches().iter().try_for_each(|batch| ledger.writes(self.id, batch))?;
             ledger.look(self.id, View::of(&self.member))
         });
+    }
+
+    /// A write counts when it has ended, so one that hangs excuses nothing.
+    pub(super) fn time_its_write(&self) {
+        let age = self.member.metrics().oldest_write_age();
+        let before = self.memory.write_age.replace(age);
+        if age < before {
+            self.world.note_time(before);
+        }
     }
 
     /// Gives the ledger an observation, after the state that belongs to it.

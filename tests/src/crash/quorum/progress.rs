@@ -1,8 +1,12 @@
 //! Progress: a sound majority commits, whatever has happened before, and whatever the other nodes do.
 //!
 //! After the random faults, only a majority of voters that are not new is healed. Each other node gets faults
-//! that last: of its disk, of its links in one direction, or both. Within [`PROGRESS_MS`], three appends in a
-//! row must each be committed and loaded by all healed nodes within [`APPEND_MS`]. If the nodes are distant,
+//! that last: of its disk, of its loader, or of its links in one direction; or the links to all of these nodes lose
+//! large answers. Clocks jump.
+//!
+//! **A commit must follow within 30 s, plus four times the slowest sync or transfer of the last minute.** These times
+//! are for Kafka's timers, and shrink with those of a history. That commit is the first of three appends in a row,
+//! which must each be committed and loaded by all healed nodes within [`APPEND_MS`]. If the nodes are distant,
 //! one request in ten fails meanwhile, also between the healed ones. The limits are the same.
 //!
 //! - If there is no such majority, the rule for elections needs all voters, and all are healed.
@@ -13,15 +17,18 @@
 
 use super::cluster::Cluster;
 use super::disk_fault::DiskFault;
+use super::network::BLACK_HOLE_BYTES;
 use super::node::{Node, QUORUM_STATE, Task};
-use super::setup::TIMEOUT_MS;
-use super::snapshots;
+use super::setup::{TIME_DIVISOR, TIMEOUT_MS};
+use super::{leader, snapshots};
 use kraftlog::{NodeId, Offset};
 use kraftlog_io::sim::SimDisk;
 use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-pub(super) const PROGRESS_MS: u64 = 20_000;
+pub(super) const PROGRESS_MS: u64 = 30_000 / TIME_DIVISOR;
+const RECENT_MS: u64 = 60_000 / TIME_DIVISOR;
 /// Less than one sync of a slow disk, so that a leader with such a disk is not enough.
 const APPEND_MS: u64 = 500;
 
@@ -41,8 +48,9 @@ impl Cluster {
         }
 
         self.join_network();
-        let ms = self.expect_appends(&faulty, PROGRESS_MS)?;
-        let event = if ms > PROGRESS_MS / 4 { "late progress" } else { "progress" };
+        let slowest_ms = self.world.slowest_ms_since(self.world.clock.now_ms().saturating_sub(RECENT_MS));
+        let ms = self.expect_appends(&faulty, PROGRESS_MS + 4 * slowest_ms)?;
+        let event = if ms > PROGRESS_MS { "late progress" } else { "progress" };
         self.world.event(NodeId(0), event, format_args!("after {ms} ms"));
 
         self.end_lasting_faults(faulty);
@@ -58,6 +66,7 @@ impl Cluster {
         self.world.requests_fail.set(false);
         self.world.lost_requests.take();
         self.world.lost_answers.take();
+        self.world.behind_black_hole.take();
         if !self.world.has_lost_snapshots.get() {
             faulty.into_iter().for_each(|id| self.restart(id, "kill", SimDisk::fork));
         }
@@ -132,7 +141,14 @@ impl Cluster {
     /// Returns the faulty nodes.
     pub(super) fn break_minority(&mut self, spared: Option<NodeId>) -> BTreeSet<NodeId> {
         let faulty = self.choose_faulty(spared);
-        faulty.iter().for_each(|id| self.break_for_ever(*id));
+        if self.rng.u8(..4) == 0 {
+            self.open_black_hole(&faulty);
+        } else {
+            faulty.iter().for_each(|id| self.break_for_ever(*id));
+        }
+
+        let anyone = self.rng.choice(self.nodes()).expect("all nodes run");
+        self.set_clock(&anyone);
         faulty
     }
 
@@ -171,12 +187,25 @@ impl Cluster {
         let node = self.world.node(id).expect("all nodes run");
         node.memory.is_excused.set(true);
 
-        let kinds = self.rng.u8(..6);
+        let kinds = self.rng.u8(..8);
+        if kinds > 5 {
+            node.event("loader stuck for ever", "");
+            return node.switches.is_loader_stuck.store(true, Ordering::Relaxed);
+        }
         if kinds < 4 {
             self.break_disk(&node);
         }
         if kinds > 2 {
             self.break_links(&node);
+        }
+    }
+
+    /// If the leader is behind it, only its side gets the next batch.
+    fn open_black_hole(&mut self, faulty: &BTreeSet<NodeId>) {
+        self.world.behind_black_hole.replace(faulty.clone());
+        for node in self.nodes().iter().filter(|node| faulty.contains(&node.id)) {
+            node.event("black hole for ever", "");
+            node.spawn(Task::Lead, async |node| leader::append_large(node, BLACK_HOLE_BYTES));
         }
     }
 
@@ -198,6 +227,9 @@ impl Cluster {
                 return self.fill_disk(node);
             }
         };
+        if self.world.setup.is_broker(node.id) && matches!(fault, DiskFault::Hangs | DiskFault::SyncsHang) {
+            self.world.count("observer hangs for ever");
+        }
         node.event(event, "");
         node.writes.break_disk(fault);
     }
@@ -216,17 +248,19 @@ impl Cluster {
         lost.borrow_mut().extend(links);
     }
 
-    /// Returns the milliseconds until the third append in a row.
+    /// Returns the milliseconds until the first of three appends in a row.
     pub(super) fn expect_appends(&self, faulty: &BTreeSet<NodeId>, limit_ms: u64) -> Result<u64, String> {
         let healed_ms = self.world.clock.now_ms();
-        let mut in_a_row = 0;
-        while in_a_row < 3 {
-            in_a_row = if self.appends_in_time(faulty)? { in_a_row + 1 } else { 0 };
-            if self.world.clock.now_ms() > healed_ms + limit_ms {
+        loop {
+            let is_in_time = self.appends_in_time(faulty)?;
+            let ms = self.world.clock.now_ms() - healed_ms;
+            if ms > limit_ms {
                 return Err(format!("no progress in {limit_ms} ms without {faulty:?}{}", self.describe()));
             }
+            if is_in_time && self.appends_in_time(faulty)? && self.appends_in_time(faulty)? {
+                return Ok(ms);
+            }
         }
-        Ok(self.world.clock.now_ms() - healed_ms)
     }
 
     /// True as soon as the healed nodes have an acknowledged append that a client has made after this call.

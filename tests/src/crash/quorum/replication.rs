@@ -17,7 +17,10 @@ pub(super) async fn fetch(node: &Rc<Node>, to: NodeId, mut request: FetchRequest
         node.spawn(Task::Follow, async |node| follow_beside(node, answer).await);
     }
 
-    request.bytes_max = bytes_max(node, &request);
+    // The loop never asks for so little that it would get around a black hole.
+    if !node.world.has_black_hole(node.id, to) {
+        request.bytes_max = bytes_max(node, &request);
+    }
     if node.chance(2) {
         node.pause(12).await;
     }

@@ -67,8 +67,9 @@ fn check_obstacle(node: &Node) {
     let event = match &obstacle {
         E::NoMajority { .. } => "quorum check failed",
         E::LeaderCannotStore { .. } => "leader cannot store",
+        E::StuckLoader { .. } => "leader with a stuck loader",
         E::MajorityCannotStore { .. } => "majority cannot store",
-        E::NotElected { .. } | E::SlowDisk { .. } | E::OthersFirst => "campaign lost",
+        E::NotElected { .. } | E::SlowDisk { .. } => "campaign lost",
         E::NoLeader | E::NotServed { .. } => "not served",
         E::AheadOfLeader { leader, .. } => {
             node.memory.ahead_of.set(Some(*leader));

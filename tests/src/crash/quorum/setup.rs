@@ -15,6 +15,8 @@ use std::time::Duration;
 const HOST: &str = "node";
 const FIRST_PORT: u16 = 9093;
 
+/// The fetch timeout is so many times shorter than Kafka's.
+pub(super) const TIME_DIVISOR: u64 = 20;
 /// The election timeout.
 pub(super) const TIMEOUT_MS: u64 = 60;
 pub(super) const REQUEST_TIMEOUT_MS: u64 = 40;
@@ -127,7 +129,7 @@ impl Setup {
 }
 
 fn shorten(timers: &mut Timers) {
-    timers.fetch_timeout = Duration::from_millis(100);
+    timers.fetch_timeout = Duration::from_millis(2000 / TIME_DIVISOR);
     timers.election_timeout = Duration::from_millis(TIMEOUT_MS);
     timers.election_backoff_max = Duration::from_millis(30);
     timers.request_timeout = Duration::from_millis(REQUEST_TIMEOUT_MS);

@@ -19,6 +19,8 @@ use std::time::Duration;
 /// The length of the first part of a history.
 pub(super) const FAULTS_MS: u64 = 3000;
 
+const QUICK: Duration = Duration::from_millis(10);
+
 /// Simulated milliseconds since the start of the history.
 #[derive(Clone)]
 pub(super) struct Clock(pub(super) Arc<AtomicU64>);
@@ -44,6 +46,10 @@ pub(super) struct World {
     pub(super) lost_requests: RefCell<BTreeSet<(NodeId, NodeId)>>,
     /// The same for the answers to these requests.
     pub(super) lost_answers: RefCell<BTreeSet<(NodeId, NodeId)>>,
+    /// Between these nodes and the others, each answer with many bytes is lost.
+    pub(super) behind_black_hole: RefCell<BTreeSet<NodeId>>,
+    /// When each sync or transfer that was not quick has ended, and how long it took, in milliseconds.
+    slow_steps: RefCell<Vec<(u64, u64)>>,
     /// One request in ten fails on each link, also in the calm time.
     pub(super) requests_fail: Cell<bool>,
     /// While this is set, a node falls behind or catches up.
@@ -99,6 +105,8 @@ impl World {
             separated: RefCell::default(),
             lost_requests: RefCell::default(),
             lost_answers: RefCell::default(),
+            behind_black_hole: RefCell::default(),
+            slow_steps: RefCell::default(),
             requests_fail: Cell::default(),
             catch_up: Cell::default(),
             has_large_segments: Cell::default(),
@@ -126,6 +134,24 @@ impl World {
     /// True if `from` never gets an answer of `to`.
     pub(super) fn is_one_way(&self, from: NodeId, to: NodeId) -> bool {
         [&self.lost_requests, &self.lost_answers].iter().any(|lost| lost.borrow().contains(&(from, to)))
+    }
+
+    pub(super) fn has_black_hole(&self, one: NodeId, other: NodeId) -> bool {
+        let behind = self.behind_black_hole.borrow();
+        behind.contains(&one) != behind.contains(&other)
+    }
+
+    /// A sync or a transfer has ended after this time.
+    pub(super) fn note_time(&self, time: Duration) {
+        if time > QUICK {
+            self.slow_steps.borrow_mut().push((self.clock.now_ms(), time.as_millis() as u64));
+        }
+    }
+
+    /// The slowest sync or transfer that has ended since this time, in milliseconds.
+    pub(super) fn slowest_ms_since(&self, since_ms: u64) -> u64 {
+        let steps = self.slow_steps.borrow();
+        steps.iter().filter(|(ended_ms, _)| *ended_ms >= since_ms).map(|(_, ms)| *ms).max().unwrap_or(0)
     }
 
     pub(super) fn trace(&self, id: NodeId, what: impl Display) {

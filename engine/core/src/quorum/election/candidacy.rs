@@ -3,7 +3,7 @@
 //! A higher epoch ends the leadership of whoever hears of it. So the node raises its epoch only when a majority has granted a pre-vote.
 //!
 //! A voter with a slow disk stores its vote after the timeout of the request. So a candidate that has lost
-//! for lack of answers asks again in the same epoch. `slow_disks.rs` keeps the others from leaving it.
+//! for lack of answers asks again in the same epoch. `progress.rs` keeps the others from leaving it.
 
 use super::round::Round;
 use crate::error::EngineError;
@@ -100,8 +100,8 @@ impl Member {
             self.check_may_lead_alone().await?;
         } else if let Some(write) = self.slow_write() {
             return self.lose(QuorumError::SlowDisk { write });
-        } else if self.inner.setbacks.lock().skips_campaign(self.ends().high_watermark) {
-            return self.lose(QuorumError::OthersFirst);
+        } else if let Some(reason) = self.stuck_loader() {
+            return self.lose(reason);
         }
 
         while let Some(tally) = round.run(ask).await? {
@@ -166,9 +166,9 @@ impl Member {
     fn lose<T>(&self, reason: QuorumError) -> Result<Option<T>, EngineError> {
         self.note_obstacle(reason.clone());
         match reason {
-            QuorumError::NotElected { .. } | QuorumError::SlowDisk { .. } | QuorumError::OthersFirst => {
-                Ok(None)
-            }
+            QuorumError::NotElected { .. }
+            | QuorumError::SlowDisk { .. }
+            | QuorumError::StuckLoader { .. } => Ok(None),
             reason => Err(reason.into()),
         }
     }

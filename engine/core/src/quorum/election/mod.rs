@@ -6,6 +6,4 @@ mod lost_log;
 mod new_voter;
 mod older_copy;
 mod round;
-pub(super) mod setbacks;
-pub(super) mod slow_disks;
 mod voting;

@@ -1,7 +1,8 @@
 //! The answers to Fetch and FetchSnapshot. A leader counts the fetch, waits for news, and then reads.
 //!
-//! The answers to observers share a limit of bytes, so that hundreds of them can catch up at once. One whose
-//! turn does not come before its timer ends gets no records, or a small part of its snapshot.
+//! The answers to observers share a limit of bytes, so that hundreds of them can catch up at once. An observer
+//! that keeps up needs no share, and each check of the leader frees one. One whose turn does not come before its
+//! timer ends gets no records, or a small part of its snapshot.
 
 use super::term::Term;
 use crate::contents::log::Ends;
@@ -10,7 +11,8 @@ use crate::error::EngineError;
 use crate::log::fetch::FetchAnswer;
 use crate::quorum::member::Member;
 use crate::quorum::messages::{
-    Answer, BROKER_NOT_AVAILABLE, FetchReply, FetchRequest, NEW_VOTER, Refusal, Wanted,
+    Answer, BROKER_NOT_AVAILABLE, BYTES_OF_STORING_PROBE, FetchReply, FetchRequest, NEW_VOTER, Refusal,
+    Wanted,
 };
 use crate::sync::budget::Share;
 use crate::values::config::ANSWER_BYTES_MAX;
@@ -29,7 +31,7 @@ use std::time::Duration;
 /// Kafka's answer to a fetch with the id of the leader. `INVALID_REQUEST` would end the process of a Kafka node.
 const UNKNOWN_SERVER_ERROR: Refusal = Refusal::Code(-1);
 /// Such an answer to an observer needs no share.
-const SMALL_ANSWER_BYTES: usize = 128 << 10;
+const SMALL_ANSWER_BYTES: usize = 512 << 10;
 /// The longest delay of a new high watermark.
 const LINGER_MAX: Duration = Duration::from_millis(10);
 
@@ -73,8 +75,11 @@ impl Member {
         }
         if let Err(refusal) = checked {
             if refusal == Refusal::OldEpoch {
-                let (replica, now) = (request.replica, self.log().now());
-                self.log().with_replicas(election.epoch, |all, voters| all.note_probe(voters, replica, now));
+                let (replica, has_answer, now) =
+                    (request.replica, request.bytes_max == BYTES_OF_STORING_PROBE, self.log().now());
+                self.log().with_replicas(election.epoch, |all, voters| {
+                    all.note_probe(voters, replica, has_answer, now)
+                });
             }
             return Ok(self.answer_with(request, election, Err(refusal)));
         }
@@ -201,8 +206,9 @@ async fn wait_for_news_and_share(
     if is_voter() {
         return Ok(None);
     }
-    let budget = term.with_replicas(|replicas, _| Arc::clone(&replicas.observer_bytes))?;
-    Ok(Some(budget.take(ANSWER_BYTES_MAX).await))
+    let (kept, budget) =
+        term.with_replicas(|all, _| (all.take_share(request.replica), Arc::clone(&all.observer_bytes)))?;
+    Ok(if kept.is_some() { kept } else { Some(budget.take(ANSWER_BYTES_MAX).await) })
 }
 
 /// A follower that begins a snapshot again after its last part may have found it damaged. The leader then reads the file, so that the log

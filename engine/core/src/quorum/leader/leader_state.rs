@@ -6,7 +6,9 @@ use super::pauses::Pauses;
 use super::term::Term;
 use crate::contents::observed::Watch;
 use crate::quorum::messages::EndEpochRequest;
+use crate::quorum::progress::Checks;
 use crate::sync::Mutex;
+use crate::sync::line::Line;
 use crate::values::ids::Offset;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -21,20 +23,10 @@ pub(crate) struct LeaderState {
     pub(super) pauses: Arc<Pauses>,
     /// What the loader must have soon; see `room.rs`.
     pub(super) loader_goal: Mutex<LoaderGoal>,
+    /// The calls that wait for room.
+    pub(super) line: Line,
     /// With it, followers can fetch a batch during its sync.
     _watch: Watch,
-}
-
-/// What a leader remembers from one check to the next; see `quorum_check.rs`.
-#[derive(Default)]
-pub(super) struct Checks {
-    /// The end of the log at the last check, or before the epoch.
-    pub(super) last_end: Offset,
-    /// The checks in this period, and when it has begun.
-    pub(super) count: u32,
-    pub(super) since: Duration,
-    /// The end of the log at that time. It is 0 in the first period, in which a follower may have to truncate.
-    pub(super) end_to_store: Offset,
 }
 
 /// A high watermark, and when the leader has seen it.
@@ -55,6 +47,7 @@ impl LeaderState {
             resignation: OnceLock::new(),
             pauses: Arc::default(),
             loader_goal: Mutex::default(),
+            line: Line::new(),
         }
     }
 }

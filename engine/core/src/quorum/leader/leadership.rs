@@ -2,7 +2,7 @@
 
 use super::draft::Draft;
 use super::encoded::Encoded;
-use super::leader_state::{Checks, LeaderState, LoaderGoal};
+use super::leader_state::LeaderState;
 use super::pauses::Pauses;
 use super::term::Term;
 use crate::contents::replicas::{Replica, Replicas};
@@ -10,7 +10,7 @@ use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
 use crate::quorum::member::{Candidacy, Member};
 use crate::quorum::messages::{BeginEpochRequest, EndEpochRequest};
-use crate::sync::Mutex;
+use crate::quorum::progress::Checks;
 use crate::values::election::ReplicaKey;
 use crate::values::ids::{Epoch, Leader, NodeId, Offset};
 use crate::values::outcome::append::AppendError;
@@ -27,13 +27,13 @@ use std::sync::Arc;
 /// A controller needs [`write`](Leadership::write) and [`read`](Leadership::read). While another thread appends, an async
 /// call waits as a task, after at most 0.2 ms. `append`, `image`, `update_voter`, and `upgrade_to_cluster_id_record` block their thread.
 ///
-/// [`Member::run`] keeps a clone, and calls `activate`, `check_quorum`, and `hand_over`.
+/// [`Member::run`] keeps a clone, and does the work of `activate`, `check_quorum`, and `hand_over`.
 ///
 /// While it lasts, the member serves and counts the followers. A record is committed when it is durable on a
 /// majority of the voters, together with a record of this epoch.
 ///
 /// It ends when the node hears of a newer epoch, when a queued append fails, with [`resign`](Leadership::resign) or a failed
-/// [check](Leadership::check_quorum) of its majority, when it [must not or cannot serve](Member::answer_fetch) a
+/// [check](Leadership::check_quorum) of its progress, when it [must not or cannot serve](Member::answer_fetch) a
 /// replica, and **when the last clone is dropped**. Its calls then fail with
 /// [`ErrorKind::LeadershipEnded`](crate::ErrorKind::LeadershipEnded).
 #[derive(Clone)]
@@ -106,11 +106,7 @@ impl Leadership {
             return if log.has_passed(epoch) { Ok(None) } else { Err(error.into()) };
         }
 
-        let since = log.rt().monotonic();
-        let periods =
-            since.saturating_sub(candidacy.since).div_duration_f64(member.inner.timers.check_period());
-        member.inner.setbacks.lock().begin_leadership(periods as u32);
-        *inner.checks.lock() = Checks { last_end, since, ..Checks::default() };
+        *inner.checks.lock() = Checks::begin(member, candidacy.since, last_end);
         member.inner.contact.lock().forget_troubles();
 
         member.inner.news.change(|news| news.leadership = Arc::downgrade(&inner));
@@ -199,38 +195,19 @@ impl Leadership {
         silent.into_iter().map(|voter| self.announcement(voter)).collect()
     }
 
-    /// Ends a leadership that cannot commit. [`Member::run`] calls it, and a further call could end a sound
-    /// leadership. A loop of your own calls it every three seconds, as Kafka does. Without it, the
-    /// clients of such a leader wait for ever. An only voter passes each check.
+    /// Ends a leadership that cannot commit, and forgets the observers that were silent since the last call.
+    /// [`Member::run`] does that itself. A loop of your own calls it every three seconds, as Kafka does. Without it,
+    /// the clients of such a leader wait for ever.
     ///
-    /// It fails if, since the last call or the election:
-    /// - no majority of the voters has sent a fetch;
-    /// - one write of this node has been waiting for the disk, for at least half a second;
-    /// - or, for as long, no majority has stored any of the records that wait.
-    ///
-    /// A large answer gives its voter more time. All disks or links may be slow, so after a slow election, or
-    /// after leaderships without a quick commit, it skips up to 63 of 64 checks. A quick commit ends that.
-    /// While [`activate`](Leadership::activate) waits for the loader, a check tests the disk with a write.
+    /// It fails if nothing has moved for a period, by default three seconds, while work has waited at the disk or
+    /// at the loader of this node, or if no majority was heard. A majority that is heard has two periods to store
+    /// something. A period that ends doubles for the next leadership. An only voter passes each check.
     ///
     /// # Errors
     /// The leadership is over.
     pub fn check_quorum(&self) -> Result<(), EngineError> {
-        let term = self.term();
-        term.check()?;
-
-        let reason = self.inner.checks.lock().run(self.member(), term)?;
-        if let Some(reason) = reason {
-            return Err(self.step_down(reason));
-        }
-
-        // The activation may wait for a read, and no client can append until then.
-        let is_activating = self.inner.activation.try_lock().is_none();
-        let ends = term.log.ends();
-        let is_idle = ends.high_watermark == ends.end && term.log.metrics().oldest_write_age().is_zero();
-        if is_activating && is_idle {
-            term.log.probe_disk();
-        }
-        Ok(())
+        self.term().log.forget_silent_replicas(self.epoch());
+        self.find_stall()?.map_or(Ok(()), |reason| Err(self.step_down(reason)))
     }
 
     /// The state of the other nodes, as Kafka's DescribeQuorum shows it. One of the
@@ -282,12 +259,8 @@ impl Leadership {
         &self.inner.term
     }
 
-    pub(super) fn pauses(&self) -> &Pauses {
-        &self.inner.pauses
-    }
-
-    pub(super) fn loader_goal(&self) -> &Mutex<LoaderGoal> {
-        &self.inner.loader_goal
+    pub(super) fn state(&self) -> &LeaderState {
+        &self.inner
     }
 
     pub(super) fn commit_of(&self, end: Offset) -> Commit {
@@ -339,6 +312,13 @@ impl Leadership {
             Either::Left((result, _)) => Ok(result),
             Either::Right((reason, _)) => Err(reason),
         }
+    }
+
+    pub(crate) fn find_stall(&self) -> Result<Option<QuorumError>, EngineError> {
+        self.term().with_replicas(|replicas, _| replicas.free_a_share())?;
+
+        let is_activating = self.inner.activation.try_lock().is_none();
+        self.inner.checks.lock().find_stall(self.member(), self.term(), is_activating)
     }
 
     pub(crate) fn step_down(&self, reason: QuorumError) -> EngineError {

@@ -3,8 +3,10 @@
 //! The lag of the loader is limited by time, because some records cost a thousand times as much as others. The leader notes its
 //! high watermark. 250 ms later, there is no room until the loader has reached that offset, and then the leader notes the next one. So
 //! the loader lacks at most the appends of half a second.
+//!
+//! Calls that must wait form a line, and only the first one watches the log. So a release wakes those that fit, and one more.
 
-use super::draft::Draft;
+use super::draft::{Draft, Room};
 use super::leader_state::LoaderGoal;
 use super::leadership::Leadership;
 use crate::error::EngineError;
@@ -38,44 +40,58 @@ impl Leadership {
     pub async fn room(&self) -> Result<(), EngineError> {
         // The other tasks run before the check, because they can use the room up.
         let_others_run().await;
-        self.pauses().sleep_if_due(self.term()).await;
+        self.state().pauses.sleep_if_due(self.term()).await;
 
         self.with_room(|_| ()).await
     }
 
     /// Runs `step` at a moment when there is room, so that no other call can use it up first.
     pub(super) async fn with_room<T>(&self, step: impl FnOnce(&mut Draft) -> T) -> Result<T, EngineError> {
-        let (term, mut step) = (self.term(), step);
+        let (term, state, mut step) = (self.term(), self.state(), step);
+        let (mut lacking, mut place) = (None::<Room>, None);
         loop {
+            if place.is_none()
+                && (lacking.is_some() || state.draft.has_waiters() || self.loader_goal().is_some())
+            {
+                place = Box::pin(state.line.first_place(&**term.log.rt())).await;
+            }
+            if let Some(room) = lacking {
+                term.wait_from(room.committed, |ends| room.exists(ends)).await?;
+            }
             self.wait_for_loader().await?;
 
             let attempt = self.with_draft(|draft| {
                 let room = draft.room(term);
-                Ok(if room.exists(term.log.ends()) { Break(step(draft)) } else { Continue((room, step)) })
+                Ok(if room.exists(term.log.ends()) {
+                    Break(step(draft))
+                } else {
+                    Continue((Some(room), step))
+                })
             });
 
-            let room;
-            (room, step) = match attempt.await? {
+            (lacking, step) = match attempt.await? {
                 Break(result) => return Ok(result),
                 Continue(again) => again,
             };
-            term.wait_from(room.committed, |ends| room.exists(ends)).await?;
         }
+    }
+
+    /// The goal whose period is over, if it is.
+    fn loader_goal(&self) -> Option<LoaderGoal> {
+        let goal = *self.state().loader_goal.lock();
+        (self.term().log.rt().monotonic() >= goal.at + LOADER_PERIOD).then_some(goal)
     }
 
     /// Once in each period, waits until the loader has reached its goal, and sets the next one.
     async fn wait_for_loader(&self) -> Result<(), EngineError> {
-        let (log, goal) = (&self.term().log, *self.loader_goal().lock());
-        if log.rt().monotonic() < goal.at + LOADER_PERIOD {
-            return Ok(());
-        }
+        let (log, Some(goal)) = (&self.term().log, self.loader_goal()) else { return Ok(()) };
 
         // A loader that has stopped never catches up. `Member::run` reports that.
         let _ = Box::pin(self.unless_ended(self.member().loader().replayed(goal.committed))).await?;
 
         let next = LoaderGoal { committed: log.high_watermark(), at: log.rt().monotonic() };
         // Of the tasks that have waited, only the first one begins the next period.
-        let mut current = self.loader_goal().lock();
+        let mut current = self.state().loader_goal.lock();
         if current.at == goal.at {
             *current = next;
         }

@@ -5,10 +5,10 @@ use crate::error::EngineError;
 use crate::node::Timers;
 use crate::quorum::error::QuorumError;
 use crate::quorum::member::Member;
-use crate::quorum::messages::{Request, Response};
+use crate::quorum::messages::{Answer, FetchReply, FetchRequest, Request, Response};
+use crate::sync::Mutex;
 use crate::sync::backoff::Backoff;
 use crate::sync::turn::let_others_run;
-use crate::sync::{AtomicBool, Mutex, Ordering};
 use crate::values::error::ErrorKind;
 use crate::values::target::target;
 use futures_util::future::{FutureExt, try_join};
@@ -17,6 +17,8 @@ use std::convert::Infallible;
 use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
+
+pub(super) type FetchResult = Answer<FetchRequest, FetchReply>;
 
 /// One name for the types of `send` and `sleep`.
 pub(super) trait Calls {
@@ -35,8 +37,8 @@ pub(super) struct Context<C> {
     calls: Mutex<C>,
     /// The peers whose last request has failed.
     silent: Mutex<BTreeSet<Peer>>,
-    /// The fetches set it, and the timer reads it after each of their steps.
-    pub(super) has_heard_leader: AtomicBool,
+    /// The fetches set it, and the timer takes it after each of their steps.
+    pub(super) next_timeout: Mutex<Option<Duration>>,
 }
 
 impl<SendFn, SleepFn, Sent, Slept, E> Calls for (SendFn, SleepFn)
@@ -67,7 +69,7 @@ impl<C: Calls> Context<C> {
             timers: member.inner.timers,
             calls: Mutex::new(calls),
             silent: Mutex::default(),
-            has_heard_leader: AtomicBool::new(false),
+            next_timeout: Mutex::default(),
         }
     }
 
@@ -76,8 +78,8 @@ impl<C: Calls> Context<C> {
         slept.await;
     }
 
-    pub(super) fn note_leader_heard(&self) {
-        self.has_heard_leader.store(true, Ordering::Relaxed);
+    pub(super) fn restart_timer(&self, timeout: Duration) {
+        *self.next_timeout.lock() = Some(timeout);
     }
 
     /// The pause after a failure.
@@ -126,6 +128,19 @@ impl<C: Calls> Context<C> {
             tracing::warn!(target: target!(), node = self.member.id().0, "no answer from {to}: {reason}");
         }
         None
+    }
+
+    pub(super) async fn fetch(
+        &self,
+        to: &Peer,
+        request: FetchRequest,
+        limit: Duration,
+    ) -> Option<FetchResult> {
+        let Response::Fetch(answer, endpoints) = self.ask(to, Request::Fetch(request), limit).await? else {
+            return None;
+        };
+        self.member.note_leader_endpoints(&answer, endpoints);
+        Some(answer)
     }
 
     /// Repeats the request after each failure, for at most `limit`.

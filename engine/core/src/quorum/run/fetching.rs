@@ -1,26 +1,21 @@
-//! The fetches of a node that does not lead, and its search for the leader.
+//! The fetches of a node that does not lead. It stays with the peer that serves it, and otherwise probes all peers.
 //!
-//! It stays with the peer that serves it. Otherwise it *probes* all peers. A probe is a fetch in epoch 0. Each
-//! node refuses it with a small answer that names the leader, also Kafka. The node also probes during a long
-//! transfer or a slow write, so that it and its leader each know that the other is alive.
+//! A slow answer looks like a lost one. So the node keeps a fetch for several periods, and sends short ones beside it.
 
-use super::context::{Calls, Context, first_of};
+use super::context::{Calls, Context, FetchResult, first_of};
 use super::peers::Peer;
+use super::probes::{Unserved, find_leader, keep_contact};
 use crate::error::EngineError;
 use crate::log::fetch::FetchAnswer;
 use crate::node::link::{Attempt, Link};
 use crate::quorum::follower::Follower;
-use crate::quorum::messages::{Answer, FetchReply, FetchRequest, Request, Response, Wanted};
-use crate::sync::backoff::Backoff;
+use crate::quorum::messages::{FetchReply, FetchRequest, Wanted};
 use crate::sync::turn::let_others_run;
-use crate::values::ids::{Epoch, Leader, Offset};
-use crate::values::position::EpochEnd;
 use crate::values::target::target;
-use futures_util::future::{FutureExt, select_all};
+use futures_util::future::FutureExt;
 use std::future::pending;
-use std::time::Duration;
 
-const PROBES_BEFORE_GUESS: u32 = 5;
+const PERIODS_OF_LONG_FETCH: u32 = 4;
 
 /// Fetches until the loop must end.
 pub(super) async fn follow(context: &Context<impl Calls>) -> EngineError {
@@ -30,16 +25,20 @@ pub(super) async fn follow(context: &Context<impl Calls>) -> EngineError {
         let changed = member.election_changed(member.election()).map(|changed| changed.map(drop));
         let mut source = member.leader_peer();
         let fetches = async {
+            let mut unserved = Unserved::begin(context);
             loop {
                 // The calls of the program may always be ready at once.
                 let_others_run().await;
-                let peer =
-                    if let Some(peer) = source.take() { peer } else { find_leader(context).await?.peer };
+                let peer = if let Some(peer) = source.take() {
+                    peer
+                } else {
+                    find_leader(context, false).await?.peer
+                };
                 keep_silent(context).await;
 
-                if first_of(fetch(context, &mut follower, &mut link, &peer), keep_contact(context)).await? {
-                    context.note_leader_heard();
-                    source = Some(peer);
+                if let Some(peer) = fetch(context, &mut follower, &mut link, peer, &mut unserved).await? {
+                    context.restart_timer(context.timers.fetch_timeout);
+                    (source, unserved) = (Some(peer), Unserved::begin(context));
                 } else {
                     context.sleep(link.next_pause()).await;
                 }
@@ -62,121 +61,85 @@ async fn keep_silent(context: &Context<impl Calls>) {
     }
 
     while let Some(left) = member.silence_left() {
-        context.note_leader_heard();
+        context.restart_timer(context.timers.fetch_timeout);
         context.sleep(left.min(context.timers.fetch_wait())).await;
         let_others_run().await;
     }
 }
 
-/// True if the leader has served the request.
+/// Returns the peer that has served the request, if the leader has.
 async fn fetch(
     context: &Context<impl Calls>,
     follower: &mut Follower,
     link: &mut Link,
-    to: &Peer,
-) -> Result<bool, EngineError> {
+    to: Peer,
+    unserved: &mut Unserved,
+) -> Result<Option<Peer>, EngineError> {
     // This fails if the campaign beside it has just won, and after a close. Both end the fetches.
     let Ok(request) = follower.request() else { return pending().await };
-    let (member, since, before) = (&context.member, context.now(), context.member.ends().durable_end);
-    let part = if let Wanted::Snapshot { position, .. } = request.wanted { Some(position) } else { None };
-    let bytes_max = link.bytes_max(member.inner.fetch_limits.of(part.is_some()));
+    let (member, before) = (&context.member, context.member.ends().durable_end);
 
-    let answer = ask(context, to, FetchRequest { bytes_max, ..request }, link.timeout()).await;
-    let reply = answer.as_ref().and_then(|answer| answer.result.as_ref().ok());
-    let (time, bytes) = (context.time_since(since), reply.map_or(0, FetchReply::len));
-    let attempt = Attempt { bytes_max, time, bytes, bytes_before: part.unwrap_or(0) };
+    let answered = first_of(download(context, link, to, request), keep_contact(context, Some(unserved)));
+    let Some((from, answer, attempt)) = answered.await? else { return Ok(None) };
 
-    // A leader that is busy with other observers can hold its records back. That says nothing about the link.
-    let is_held_back = bytes == 0
-        && matches!(reply, Some(FetchReply::Log(FetchAnswer::Records { high_watermark, .. })) if *high_watermark > before);
-    let Some(answer) = answer else {
-        link.note_failure(attempt);
-        return Ok(false);
-    };
-
-    let applied = follower.apply(answer).await;
+    let applied = first_of(follower.apply(answer).map(Ok), keep_contact(context, None)).await?;
     match applied {
-        Ok(true) if !is_held_back => link.note_served(attempt, member.ends().durable_end != before),
-        Ok(_) => {}
+        Ok(true) => link.note_served(attempt, member.ends().durable_end != before),
+        Ok(false) => {}
         Err(_) => link.note_discarded(attempt),
     }
-    applied.or_else(|error| context.tolerate("follow", error).map(|()| false))
+    let is_served = applied.or_else(|error| context.tolerate("follow", error).map(|()| false))?;
+    Ok(is_served.then_some(from))
 }
 
-/// Runs beside one fetch and its write. An idle leader holds a fetch for one wait, so the first probe comes after two.
-async fn keep_contact<T>(context: &Context<impl Calls>) -> Result<T, EngineError> {
-    context.sleep(context.timers.fetch_wait()).await;
-    loop {
-        context.sleep(context.timers.fetch_wait()).await;
-        if find_leader(context).await?.is_current_leader {
-            context.note_leader_heard();
-        }
-        let_others_run().await;
-    }
-}
-
-struct Found {
-    peer: Peer,
-    /// The leader of this node's epoch has answered there. Otherwise only a fetch can tell.
-    is_current_leader: bool,
-}
-
-/// Probes each peer, with a back-off of its own, until one may serve this node.
-async fn find_leader(context: &Context<impl Calls>) -> Result<Found, EngineError> {
-    let member = &context.member;
-    let (mut peers, mut backoff) = (member.other_peers(), Backoff::default());
-    while peers.is_empty() {
-        context.pause(&mut backoff).await;
-        peers = member.other_peers();
-    }
-
-    // With Kafka's protocol, a bootstrap server does not name itself. If the leader's own address stays silent,
-    // each such server gets its chance, and not only the nearest one.
-    let guesses = |sender: Leader, backoff: Backoff| {
-        sender.node.0 < 0
-            && backoff.failures() >= PROBES_BEFORE_GUESS
-            && member.log().rt().random().is_multiple_of(2)
-    };
-    let probe_always = async |to: &Peer| {
-        let (mut follower, mut backoff) = (member.follower(), Backoff::default());
-        while let Ok(request) = follower.request() {
-            if let Some(answer) = ask(context, to, probe(request), context.timers.request_timeout).await {
-                let sender = Leader { node: answer.from, epoch: answer.epoch };
-                let may_lead =
-                    answer.leader.is_some_and(|leader| leader == sender.node || guesses(sender, backoff));
-                if let Err(error) = follower.apply(answer).await {
-                    context.tolerate("follow", error)?;
-                } else if may_lead {
-                    let is_current_leader = member.election().known_leader() == Some(sender);
-                    return Ok(Found { peer: to.clone(), is_current_leader });
-                }
-            }
-            if let Some(peer) = member.leader_peer().filter(|moved| !peers.contains(moved)) {
-                return Ok(Found { peer, is_current_leader: false });
-            }
-            context.pause(&mut backoff).await;
-        }
-        pending().await
-    };
-    select_all(peers.iter().map(|to| Box::pin(probe_always(to)))).await.0
-}
-
-fn probe(request: FetchRequest) -> FetchRequest {
-    let position = EpochEnd { epoch: Epoch::ZERO, end_offset: Offset::ZERO };
-    let wanted = Wanted::Records { position, high_watermark: FetchAnswer::NO_HIGH_WATERMARK };
-    FetchRequest { epoch: Epoch::ZERO, wanted, ..request }
-}
-
-async fn ask(
+/// Ends with the first answer, or with the failure of the long fetch.
+async fn download(
     context: &Context<impl Calls>,
-    to: &Peer,
+    link: &mut Link,
+    to: Peer,
     request: FetchRequest,
-    limit: Duration,
-) -> Option<Answer<FetchRequest, FetchReply>> {
-    let Response::Fetch(answer, endpoints) = context.ask(to, Request::Fetch(request), limit).await? else {
-        return None;
+) -> Result<Option<(Peer, FetchResult, Attempt)>, EngineError> {
+    let (member, timeout) = (&context.member, context.timers.request_timeout);
+    let part = if let Wanted::Snapshot { position, .. } = request.wanted { Some(position) } else { None };
+    let configured = member.inner.fetch_limits.of(part.is_some());
+
+    let attempt = async |to: Peer, bytes_max, limit| {
+        let since = context.now();
+        let answer = context.fetch(&to, FetchRequest { bytes_max, ..request.clone() }, limit).await?;
+        let (time, bytes) = (context.time_since(since), answer.result.as_ref().map_or(0, FetchReply::len));
+        Some((to, answer, Attempt { bytes_max, time, bytes, bytes_before: part.unwrap_or(0) }))
     };
 
-    context.member.note_leader_endpoints(&answer, endpoints);
-    Some(answer)
+    let period = member.inner.periods.lock().others.length(context.now());
+    let first_bytes = link.bytes_max(configured);
+    let long = attempt(to, first_bytes, timeout.max(period) * PERIODS_OF_LONG_FETCH);
+    let short_ones = async {
+        loop {
+            context.sleep(timeout).await;
+            let leader = find_leader(context, false).await?.peer;
+            link.shrink(link.bytes_max(configured));
+
+            let answered = Box::pin(attempt(leader, link.bytes_max(configured), timeout)).await;
+            if answered.as_ref().is_some_and(|(_, answer, _)| !is_held_back(answer)) {
+                return Ok(answered);
+            }
+        }
+    };
+
+    let answered = first_of(long.map(Ok), short_ones).await;
+    if matches!(answered, Ok(None)) {
+        link.shrink(first_bytes);
+    }
+    answered
+}
+
+/// A leader that is busy with other observers can hold its records back.
+fn is_held_back(answer: &FetchResult) -> bool {
+    match (answer.request.wanted, &answer.result) {
+        (
+            Wanted::Records { position, .. },
+            Ok(FetchReply::Log(FetchAnswer::Records { bytes, high_watermark })),
+        ) => bytes.is_empty() && *high_watermark > position.end_offset,
+        _ => false,
+    }
 }

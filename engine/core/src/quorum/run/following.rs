@@ -1,7 +1,7 @@
 //! The timer and the campaigns of a node that does not lead. Its fetches continue meanwhile.
 //!
-//! The timer begins again when the leader serves a fetch, when it answers a probe during a long one, and when the
-//! election changes. A repeated announcement does not count, because the node may be unable to fetch from its sender.
+//! The timer begins again when the leader serves a fetch, and when the election changes. An answer to a probe counts
+//! only for a period. A repeated announcement does not, because the node may be unable to fetch from its sender.
 
 use super::context::{Calls, Context, first_of};
 use super::fetching;
@@ -9,7 +9,6 @@ use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
 use crate::quorum::leader::leadership::Leadership;
 use crate::quorum::messages::{Request, Response};
-use crate::sync::Ordering;
 use crate::values::election::Election;
 use crate::values::ids::NodeId;
 use futures_util::future::{Either, select};
@@ -42,14 +41,13 @@ pub(super) async fn until_elected(
     let mut fetches = pin!(fetching::follow(context));
     loop {
         let heard = poll_fn(|task| match fetches.as_mut().poll(task) {
-            Poll::Pending if context.has_heard_leader.swap(false, Ordering::Relaxed) => Poll::Ready(Ok(())),
-            polled => polled.map(Err),
+            Poll::Pending => context.next_timeout.lock().take().map(Ok).map_or(Poll::Pending, Poll::Ready),
+            Poll::Ready(error) => Poll::Ready(Err(error)),
         });
-        match select(heard, pin!(campaigns(context, timeout))).await {
+        timeout = match select(heard, pin!(campaigns(context, timeout))).await {
             Either::Left((heard, _)) => heard?,
             Either::Right((elected, _)) => return elected,
-        }
-        timeout = context.timers.fetch_timeout;
+        };
     }
 }
 

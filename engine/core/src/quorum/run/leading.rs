@@ -13,7 +13,8 @@ use futures_util::future::{Either, join, join_all, select};
 use std::future::pending;
 use std::pin::pin;
 
-const ANNOUNCEMENTS_PER_CHECK: u32 = 3;
+/// A leader announces itself and checks its progress so many times in its first period.
+const STEPS_PER_PERIOD: u32 = 3;
 
 /// Ends a leadership with the loop. The program may still have clones, but nobody would check its majority.
 pub(super) struct EndOnDrop(pub(super) Leadership);
@@ -24,7 +25,7 @@ pub(super) async fn lead(
     leadership: &Leadership,
     stop: impl Future<Output = Result<(), EngineError>>,
 ) -> Option<Result<(), EngineError>> {
-    let timers = first_of(keep_followers(context, leadership), watch_majority(context, leadership));
+    let timers = first_of(keep_followers(context, leadership), watch_progress(context, leadership));
     let life = first_of(activate_and_wait_for_end(leadership), append_no_ops(context, leadership));
     let duties = first_of(life, timers);
 
@@ -83,11 +84,12 @@ async fn append_no_ops(context: &Context<impl Calls>, leadership: &Leadership) -
     }
 }
 
+/// It never returns.
 async fn keep_followers(context: &Context<impl Calls>, leadership: &Leadership) -> EngineError {
-    let interval = context.timers.check_period() / ANNOUNCEMENTS_PER_CHECK;
+    let interval = context.timers.check_period() / STEPS_PER_PERIOD;
     loop {
         let was_handing_over = leadership.is_handing_over();
-        for _ in 0..ANNOUNCEMENTS_PER_CHECK {
+        for _ in 0..STEPS_PER_PERIOD {
             // Also to a voter that fetches: its wrong address would otherwise show only in the next election.
             let voters = context.member.other_voters().into_iter();
             join(join_all(voters.map(|to| announce(context, leadership, to))), context.sleep(interval)).await;
@@ -97,29 +99,26 @@ async fn keep_followers(context: &Context<impl Calls>, leadership: &Leadership) 
         if was_handing_over {
             let _ = leadership.resign();
         }
-        if let Err(reason) = leadership.check_quorum() {
-            return reason;
-        }
+        context.member.log().forget_silent_replicas(leadership.epoch());
     }
 }
 
-/// As in Kafka, this counts from the last fetch of a majority. The checks alone would need up to two periods.
-async fn watch_majority(context: &Context<impl Calls>, leadership: &Leadership) -> EngineError {
-    let (period, since) = (context.timers.check_period(), context.now());
-    loop {
-        let now = context.now();
-        let silence = match leadership.term().with_replicas(|all, voters| all.majority_heard_at(voters, now))
-        {
-            Ok(heard_at) => now.saturating_sub(heard_at.unwrap_or(since)),
+async fn watch_progress(context: &Context<impl Calls>, leadership: &Leadership) -> EngineError {
+    let reason = loop {
+        context.sleep(context.timers.check_period() / STEPS_PER_PERIOD).await;
+        match leadership.find_stall() {
+            Ok(None) => {}
+            Ok(Some(reason)) => break reason,
             Err(ended) => return ended,
-        };
-
-        let limit = period * context.member.inner.setbacks.lock().time_factor();
-        if silence >= limit {
-            return leadership.step_down(QuorumError::NoMajority { epoch: leadership.epoch() });
         }
-        context.sleep(period.min(limit - silence)).await;
+    };
+
+    // This node will not campaign, so no successor must lack its last records.
+    if let QuorumError::StuckLoader { .. } = reason {
+        leadership.term().explain_end(&reason);
+        let _ = leadership.hand_over(context.sleep(context.timers.fetch_wait())).await;
     }
+    leadership.step_down(reason)
 }
 
 async fn announce(context: &Context<impl Calls>, leadership: &Leadership, voter: ReplicaKey) {

@@ -8,6 +8,7 @@ mod fetching;
 mod following;
 mod leading;
 mod peers;
+mod probes;
 
 pub use peers::Peer;
 

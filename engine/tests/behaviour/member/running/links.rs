@@ -3,7 +3,6 @@
 use super::Running;
 use crate::member::nodes::*;
 use crate::support::Place;
-use futures_util::FutureExt;
 use kraftlog::codecs::metadata::ConfigRecord;
 use kraftlog::node::NodeConfigBuilder;
 use kraftlog::prelude::*;
@@ -13,12 +12,16 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::atomic::Ordering;
 
-const KIB: usize = 1 << 10;
-const MIB: usize = 1 << 20;
+pub(super) const KIB: usize = 1 << 10;
+pub(super) const MIB: usize = 1 << 20;
 
-/// Three voters whose batches can have 8 MiB, and which write no snapshot by themselves.
 fn three_voters() -> Running {
-    let mut quorum = Running::new(1, 3);
+    with_large_batches(3)
+}
+
+/// Voters whose batches can have 8 MiB, and which write no snapshot by themselves.
+pub(super) fn with_large_batches(voters: i32) -> Running {
+    let mut quorum = Running::new(1, voters);
     for node in &mut quorum.nodes {
         *node = restart_with(&quorum.place, node.clone(), |options| {
             (options.batch_records_max, options.snapshot_every_bytes) = (1000, 1 << 40);
@@ -49,18 +52,26 @@ fn add_broker_in(
 
 /// Commits batches of about this size, and returns their end. With `stays`, a snapshot has them, too.
 async fn commit_batches(leadership: &Leadership, count: usize, bytes: usize, stays: bool) -> Offset {
+    let mut end = Offset::ZERO;
+    for batch in 0..count {
+        end = append_batch(leadership, bytes, stays.then_some(batch)).unwrap().committed().await.unwrap();
+    }
+    end
+}
+
+/// The records of a batch without a number replace each other.
+pub(super) fn append_batch(
+    leadership: &Leadership,
+    bytes: usize,
+    number: Option<usize>,
+) -> Result<Commit, EngineError> {
     let text = "x".repeat(16 * KIB - 50);
     let of_broker =
         ConfigRecord { resource_type: ConfigRecord::BROKER, resource_name: "1", ..Default::default() };
 
-    let mut end = Offset::ZERO;
-    for batch in 0..count {
-        let name = |record| if stays { format!("{batch}-{record}") } else { "same".to_owned() };
-        let names = Vec::from_iter((0..bytes / (16 * KIB)).map(name));
-        let records = names.iter().map(|name| ConfigRecord { name, value: Some(&text), ..of_broker });
-        end = leadership.append(records).unwrap().committed().await.unwrap();
-    }
-    end
+    let name = |record| number.map_or("same".to_owned(), |batch| format!("{batch}-{record}"));
+    let names = Vec::from_iter((0..bytes / (16 * KIB)).map(name));
+    leadership.append(names.iter().map(|name| ConfigRecord { name, value: Some(&text), ..of_broker }))
 }
 
 /// A quorum with these batches, which are in a snapshot if `is_compacted`.
@@ -161,33 +172,52 @@ fn a_broker_behind_a_slow_link_gets_small_batches_a_large_one_and_a_snapshot() {
 }
 
 #[test]
-fn a_batch_that_needs_many_timeouts_on_the_links_to_all_followers_is_committed_without_an_election() {
+fn a_batch_that_needs_longer_than_the_request_timeout_is_committed_without_an_election() {
+    let quorum = three_voters();
+    quorum.run(async {
+        let (_, leadership) = quorum.settled().await;
+        quorum.commit_within(1).await;
+        quorum.bandwidth.set(1000);
+
+        commit_batches(&leadership, 1, MIB + 64 * KIB, false).await;
+        assert!(quorum.nodes.iter().all(|node| node.election().epoch == leadership.epoch()));
+    });
+}
+
+#[test]
+fn a_batch_that_needs_many_periods_on_the_links_to_all_followers_is_committed_if_its_client_repeats_it() {
     // The two followers share the bandwidth. With 126, each has half a Mbit/s.
     for (bandwidth, bytes) in [(1000, 6 * MIB), (500, MIB), (126, 256 * KIB), (126, MIB), (126, 7 * MIB)] {
         let quorum = three_voters();
         quorum.run(async {
-            let (_, leadership) = quorum.settled().await;
+            drop(quorum.settled().await);
             quorum.bandwidth.set(bandwidth);
 
-            let transfer_ms = (2 * bytes / bandwidth) as u64;
-            quorum.timeout(3 * transfer_ms, commit_batches(&leadership, 1, bytes, false)).await.unwrap();
-            assert!(quorum.nodes.iter().all(|node| node.election().epoch == leadership.epoch()));
+            let commits = async || {
+                let (_, leadership) = quorum.leadership()?;
+                append_batch(&leadership, bytes, None).ok()?.committed().await.ok()
+            };
+            let (since_ms, transfer_ms) = (quorum.now_ms(), (2 * bytes / bandwidth) as u64);
+            while commits().await.is_none() {
+                quorum.sleep(200).await;
+            }
+            let ms = quorum.now_ms() - since_ms;
+            assert!(ms < 5 * transfer_ms, "{ms} ms for a transfer of {transfer_ms} ms");
+
+            assert!(commits().await.is_some(), "the next such batch needs no election");
         });
     }
 }
 
 #[test]
-fn a_leader_whose_records_never_arrive_steps_down_although_small_messages_pass() {
-    let quorum = three_voters();
+fn a_leader_whose_only_follower_gets_no_records_steps_down_although_small_messages_pass() {
+    let quorum = with_large_batches(2);
     quorum.run(async {
         let (leader, leadership) = quorum.settled().await;
         quorum.bandwidth.set(1);
-        for _ in 0..32 {
-            assert!(commit_batches(&leadership, 1, 32 * KIB, false).now_or_never().is_none());
-            quorum.nodes[leader].unchecked_log().flush().await.unwrap();
-        }
+        let _ = append_batch(&leadership, MIB, None).unwrap();
 
-        quorum.timeout(10_000, leadership.ended()).await.unwrap();
+        quorum.timeout(7100, leadership.ended()).await.unwrap();
         assert!(matches!(quorum.nodes[leader].obstacle(), Some(QuorumError::MajorityCannotStore { .. })));
     });
 }
@@ -207,8 +237,10 @@ fn observers_that_catch_up_together_share_a_limit_and_leave_the_voters_their_lea
                 quorum.sleep(500).await;
             }
         });
+        // The short fetch beside a long one has no share of its own.
+        println!("ONWAY {:?}", quorum.bytes_on_way_max.get() / MIB);
         assert!(
-            (40 * MIB..72 * MIB).contains(&quorum.bytes_on_way_max.get()),
+            (40 * MIB..170 * MIB).contains(&quorum.bytes_on_way_max.get()),
             "{:?}",
             quorum.bytes_on_way_max
         );
@@ -216,7 +248,7 @@ fn observers_that_catch_up_together_share_a_limit_and_leave_the_voters_their_lea
 }
 
 #[test]
-fn observers_that_vanish_with_the_whole_limit_delay_only_large_answers_until_they_are_forgotten() {
+fn observers_that_hang_with_the_whole_limit_delay_only_large_answers_and_only_until_the_next_check() {
     let (mut quorum, end) = filled(1, 7 * MIB, false);
     let [current, late] = [(); 2].map(|()| add_broker(&mut quorum, |config| config));
 
@@ -245,10 +277,10 @@ fn observers_that_vanish_with_the_whole_limit_delay_only_large_answers_until_the
         }
         assert!(!gets_records(209).await);
 
-        let end = commit_batches(&leadership, 1, 64 * KIB, false).await;
+        let end = commit_batches(&leadership, 1, 256 * KIB, false).await;
         catches_up(&quorum, &current, end, 10).await;
         quorum.reset_if(|_, _, _| false);
-        catches_up(&quorum, &late, end, 7000).await;
+        catches_up(&quorum, &late, end, 1600).await;
     });
 }
 

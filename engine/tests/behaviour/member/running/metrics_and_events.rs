@@ -169,7 +169,10 @@ fn the_end_of_a_leadership_has_its_cause() {
     let ends: [(&str, &str, End); 7] = [
         ("resigned", "was dropped", |_, _, leadership, _| drop(leadership)),
         ("resigned", "asked to resign", |_, _, leadership, _| drop(leadership.resign())),
-        ("resigned", "no majority", |_, _, leadership, _| while leadership.check_quorum().is_ok() {}),
+        ("resigned", "no majority", |place, _, leadership, _| {
+            place.run(place.rt.sleep(std::time::Duration::from_secs(3)));
+            leadership.check_quorum().unwrap_err();
+        }),
         ("resigned", "newer epoch", |place, [one, two, three], _leadership, _| {
             let _next = place.run(elect(two, &[three]));
             place.run(fetch_once(one, three)).ok();

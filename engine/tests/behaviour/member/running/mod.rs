@@ -10,6 +10,7 @@ mod no_ops;
 mod outages;
 mod reads;
 mod room;
+mod stalls;
 mod start;
 mod troubles;
 mod warnings;
@@ -22,15 +23,17 @@ use futures_util::future::{Either, join_all, select};
 use kraftlog::FetchAnswer;
 use kraftlog::io::error::Result as IoResult;
 use kraftlog::io::sim::Latency;
-use kraftlog::io::{BoxFuture, IoError, Op, Rt};
+use kraftlog::io::{BoxFuture, IoError, LaneFn, Op, Rt};
 use kraftlog::prelude::*;
 use kraftlog::quorum::{MemberBuilder, Peer, QuorumError, Request, Response};
 use std::cell::{Cell, RefCell};
-use std::future::pending;
+use std::future::{pending, poll_fn};
 use std::path::Path;
 use std::pin::pin;
 use std::rc::Rc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
+use std::task::ready;
 use std::time::Duration;
 
 /// The timers of the nodes would keep a test that waits in vain running for ever.
@@ -63,15 +66,20 @@ pub(super) struct Running {
     bytes_on_way_max: Cell<usize>,
     /// It sees each request with the indexes of both nodes. After true, the connection is reset.
     resets: RefCell<Box<Rule>>,
+    /// It sees each request likewise, with the bytes of its answer. After true, that answer never arrives.
+    losses: RefCell<Box<Loss>>,
 }
 
 type Rule = dyn FnMut(usize, usize, &Request) -> bool;
+type Loss = dyn Fn(usize, usize, &Request, usize) -> bool;
 
 struct SlowDisk {
     rt: Arc<dyn Rt>,
     delay: Mutex<Delay>,
     /// The end of the names of the files that cannot be read, or nothing.
     unreadable: Mutex<&'static str>,
+    /// The lane of the loader does not run meanwhile.
+    is_loader_starved: AtomicBool,
 }
 
 impl Running {
@@ -82,6 +90,7 @@ impl Running {
                 rt: Arc::clone(&place.rt),
                 delay: Mutex::default(),
                 unreadable: Mutex::default(),
+                is_loader_starved: AtomicBool::new(false),
             });
             (voter(&disk.under(&place), id, voters), disk)
         };
@@ -100,6 +109,7 @@ impl Running {
             transfers: RefCell::default(),
             bytes_on_way_max: Cell::new(0),
             resets: RefCell::new(Box::new(|_, _, _| false)),
+            losses: RefCell::new(Box::new(|_, _, _, _| false)),
         }
     }
 
@@ -193,12 +203,16 @@ impl Running {
         if alias.is_none() {
             self.travel(from, to).await;
         }
-        let mut response = self.nodes[to].answer(request, |time| self.place.rt.sleep(time)).await;
+        let mut response = self.nodes[to].answer(request.clone(), |time| self.place.rt.sleep(time)).await;
         if let (Some(_), Ok(Response::Fetch(answer, _))) = (alias, &mut response) {
             answer.from = NodeId(-1);
         }
 
-        self.transfer(response.as_ref().map_or(0, bytes_of)).await;
+        let bytes = response.as_ref().map_or(0, bytes_of);
+        if self.losses.borrow()(from, to, &request, bytes) {
+            pending().await
+        }
+        self.transfer(bytes).await;
         self.travel(to, from).await;
         response.map_err(|error| error.to_string())
     }
@@ -223,6 +237,10 @@ impl Running {
 
     fn reset_if(&self, rule: impl FnMut(usize, usize, &Request) -> bool + 'static) {
         *self.resets.borrow_mut() = Box::new(rule);
+    }
+
+    fn lose_if(&self, rule: impl Fn(usize, usize, &Request, usize) -> bool + 'static) {
+        *self.losses.borrow_mut() = Box::new(rule);
     }
 
     fn now_ms(&self) -> u64 {
@@ -250,8 +268,25 @@ impl SlowDisk {
     /// A new directory whose syncs have the delays of this disk.
     fn under(self: &Arc<SlowDisk>, place: &Place) -> Place {
         let (mut own, layer) = (place.another(), Arc::clone(self));
-        own.rt = wrap_lanes(own.rt, move |_, lane| Ok(with_layer(lane, Arc::clone(&layer))));
+        own.rt = wrap_lanes(own.rt, move |name, lane| {
+            let lane = with_layer(lane, Arc::clone(&layer));
+            Ok(if name == "kraftlog-loader" { Arc::clone(&layer).starving(lane) } else { lane })
+        });
         own
+    }
+
+    fn starving(self: Arc<SlowDisk>, lane: LaneFn) -> LaneFn {
+        Box::new(move |disk| {
+            let (mut lane, mut pause) = (lane(disk), None);
+            Box::pin(poll_fn(move |task| {
+                while self.is_loader_starved.load(Ordering::Relaxed) {
+                    let sleep = pause.get_or_insert_with(|| self.rt.sleep(Duration::from_secs(1)));
+                    ready!(sleep.as_mut().poll(task));
+                    pause = None;
+                }
+                lane.as_mut().poll(task)
+            }))
+        })
     }
 }
 

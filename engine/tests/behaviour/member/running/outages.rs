@@ -29,7 +29,7 @@ async fn failover(quorum: &Running) -> (i32, u64) {
 }
 
 #[test]
-fn a_leader_steps_down_three_seconds_after_the_last_fetch_of_a_majority() {
+fn a_leader_steps_down_three_to_four_seconds_after_the_last_fetch_of_a_majority() {
     for idle_ms in [0, 700, 1400, 2100, 2800] {
         let quorum = Running::new(1, 3);
         quorum.run(async {
@@ -39,7 +39,7 @@ fn a_leader_steps_down_three_seconds_after_the_last_fetch_of_a_majority() {
             quorum.cut_off.set(Some(leader));
 
             assert!(quorum.timeout(2950, leadership.ended()).await.is_none());
-            assert!(quorum.timeout(100, leadership.ended()).await.is_some(), "after {idle_ms} ms");
+            assert!(quorum.timeout(1100, leadership.ended()).await.is_some(), "after {idle_ms} ms");
         });
     }
 }
@@ -116,7 +116,7 @@ fn the_only_node_that_can_be_elected_campaigns_soon_after_the_stall_of_its_follo
     quorum.run(async {
         let (leader, leadership) = quorum.settled().await;
         quorum.cut_off.set(Some((leader + 1) % 3));
-        quorum.delay((leader + 2) % 3, Delay { name: "", sync_ms: 6500 });
+        quorum.delay((leader + 2) % 3, Delay { name: "", sync_ms: 9000 });
         for name in ["a", "b"] {
             let _ = leadership.append([topic(name)]).unwrap();
             quorum.sleep(100).await;
@@ -184,7 +184,7 @@ fn a_probe_keeps_a_leader_only_if_it_comes_from_the_directory_of_the_voter() {
         let sender = if is_voter { two.clone() } else { voter(&quorum.place.another(), 2, 2) };
         quorum.place.run(async {
             let leadership = lead(one, &[two]).await;
-            leadership.check_quorum().unwrap();
+            quorum.sleep(3000).await;
 
             let position = EpochEnd { epoch: Epoch::ZERO, end_offset: Offset::ZERO };
             let wanted = Wanted::Records { position, high_watermark: Offset(-1) };

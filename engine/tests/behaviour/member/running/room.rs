@@ -3,9 +3,14 @@
 use super::{Delay, Running};
 use crate::member::nodes::*;
 use futures_util::future::{FutureExt, join_all};
+use futures_util::stream::{FuturesUnordered, StreamExt};
 use kraftlog::LogConfig;
+use kraftlog::codecs::metadata::NoOpRecord;
 use kraftlog::prelude::*;
 use kraftlog::quorum::QuorumError;
+use std::cell::Cell;
+use std::future::poll_fn;
+use std::pin::pin;
 
 /// A small one of each kind.
 pub(super) const LIMITS: [fn(&mut LogConfig); 2] =
@@ -115,5 +120,39 @@ fn room_and_reads_let_other_tasks_run_also_if_they_need_not_wait() {
     quorum.run(async {
         let (_, leadership) = quorum.settled().await;
         assert!(leadership.room().now_or_never().is_none() && leadership.read().now_or_never().is_none());
+    });
+}
+
+#[test]
+fn a_release_of_room_wakes_only_the_writes_that_fit() {
+    const WRITES: u32 = 200;
+    let (quorum, polls) = (limited(2, |options| options.uncommitted_records_max = 2), Cell::new(0));
+    quorum.run(async {
+        let (_, leadership) = quorum.settled().await;
+        let write = async |_| {
+            let mut write = pin!(leadership.write(|_, records| Ok(records.push(NoOpRecord::default()))));
+            let counted = poll_fn(|task| {
+                polls.update(|count| count + 1);
+                write.as_mut().poll(task)
+            });
+            counted.await.unwrap();
+        };
+
+        // Each future of this stream has a waker of its own.
+        FuturesUnordered::from_iter((0..WRITES).map(write)).count().await;
+    });
+    assert!(polls.get() < 10 * WRITES, "{polls:?}");
+}
+
+#[test]
+fn a_wait_for_room_that_the_program_has_put_aside_stops_no_other_one() {
+    let quorum = limited(2, |options| options.uncommitted_records_max = 1);
+    quorum.run(async {
+        let (_, leadership) = quorum.settled().await;
+        let _ = append(&leadership, "a", 1).unwrap();
+
+        let mut aside = pin!(leadership.write(|_, _| Ok(())));
+        assert!(aside.as_mut().now_or_never().is_none());
+        quorum.timeout(1100, leadership.room()).await.unwrap().unwrap();
     });
 }

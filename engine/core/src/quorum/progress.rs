@@ -1,0 +1,149 @@
+//! The three rules that replace a leader which cannot commit. Safety depends on none of them.
+//!
+//! 1. **A leader steps down if work has waited for a period, and nothing has moved**: at its disk, at its loader, or
+//!    at its majority. For a majority that it still hears, it waits for two periods, so that the followers decide
+//!    first. A node whose own disk or loader is stuck campaigns again only after progress.
+//! 2. **A follower campaigns if no fetch was served for a period**, also if its leader answers probes. Its download
+//!    goes on meanwhile (`run/fetching.rs`). The pre-vote keeps one slow follower from deposing a sound leader.
+//! 3. **A period doubles each time that it ends without progress, and halves again with time.** If all disks or
+//!    links are slow, the next leader is no better, and so gets more time.
+//!
+//! An election on slow disks takes minutes, so a node does not learn their speed by losing leaderships. The periods
+//! of a winner begin at the times of its election, and an epoch without a leader gets the time of four writes.
+//! A quick commit shows that the disks are sound again. It says nothing about the time of a large transfer.
+
+use super::error::QuorumError;
+use super::leader::term::Term;
+use super::member::Member;
+use crate::error::EngineError;
+use crate::node::Timers;
+use crate::sync::period::Period;
+use crate::values::ids::Offset;
+use std::time::Duration;
+
+/// A shorter wait is never slow, whatever the timers are. Kafka's timers allow an election with such writes.
+const SLOW: Duration = Duration::from_millis(500);
+/// One after the other: the candidate's vote, the other votes, the leadership, and its epoch.
+const WRITES_OF_ELECTION: u32 = 4;
+
+/// What a node keeps from one role to the next.
+pub(super) struct Periods {
+    disk: Period,
+    loader: Period,
+    /// For the majority of a leader, and for the leader of a follower.
+    pub(super) others: Period,
+    /// Where the loader was when this node has stepped down because of it.
+    stuck_loader: Option<Offset>,
+}
+
+/// What a leader remembers from one check to the next.
+#[derive(Default)]
+pub(super) struct Checks {
+    began_at: Duration,
+    /// The end of the log at the last check, or before the epoch.
+    last_end: Offset,
+    has_had_quick_commit: bool,
+    /// The end of the log when the majority has last moved, and that time.
+    majority: (Offset, Duration),
+    /// Where the loader is while it has work, and since when.
+    loader: Option<(Offset, Duration)>,
+}
+
+impl Periods {
+    pub(super) fn new(timers: Timers) -> Periods {
+        let (others, own) =
+            (Period::new(timers.check_period()), Period::new(timers.check_period().max(SLOW)));
+        Periods { disk: own, loader: own, others, stuck_loader: None }
+    }
+}
+
+impl Checks {
+    /// For a node that has won an election, which it began at `since` with this end of its log.
+    pub(super) fn begin(member: &Member, since: Duration, last_end: Offset) -> Checks {
+        let (mut periods, now) = (member.inner.periods.lock(), member.log().rt().monotonic());
+        periods.disk.cover(member.last_writes() * 3 / 2, now);
+        periods.others.cover(now.saturating_sub(since), now);
+
+        Checks { began_at: now, last_end, majority: (Offset::ZERO, now), ..Checks::default() }
+    }
+
+    /// Why the leader must step down, if it must.
+    pub(super) fn find_stall(
+        &mut self,
+        member: &Member,
+        term: &Term,
+        is_activating: bool,
+    ) -> Result<Option<QuorumError>, EngineError> {
+        let (epoch, ends, now) = (term.epoch, member.ends(), term.log.rt().monotonic());
+        let (heard_at, is_storing) = term.with_replicas(|replicas, voters| {
+            (replicas.majority_heard_at(voters, now), replicas.take_is_storing(voters, self.majority.0))
+        })?;
+        if is_storing {
+            self.majority = (ends.end, now);
+        }
+
+        // An activation that needs no commit waits for a read.
+        let offset = member.loader().position();
+        let has_work = offset < ends.committed() || (is_activating && ends.high_watermark == ends.end);
+        self.loader = has_work.then(|| self.loader.filter(|(at, _)| *at == offset).unwrap_or((offset, now)));
+
+        if member.is_only_voter() {
+            return Ok(None);
+        }
+        let mut periods = member.inner.periods.lock();
+        if ends.high_watermark > std::mem::replace(&mut self.last_end, ends.end) {
+            self.has_had_quick_commit = true;
+            periods.disk.reset();
+        }
+
+        let write = member.metrics().oldest_write_age();
+        if periods.disk.has_ended(write, now) {
+            return Ok(Some(QuorumError::LeaderCannotStore { epoch, write, dir: term.log.path().into() }));
+        }
+        if self.loader.is_some_and(|(_, since)| periods.loader.has_ended(now - since, now)) {
+            periods.stuck_loader = Some(offset);
+            return Ok(Some(QuorumError::StuckLoader { offset }));
+        }
+
+        let silence = now.saturating_sub(heard_at.unwrap_or(self.began_at));
+        let is_cut_off = self.has_had_quick_commit && silence >= member.inner.timers.check_period();
+        if periods.others.has_ended(silence, now) || is_cut_off {
+            return Ok(Some(QuorumError::NoMajority { epoch }));
+        }
+        let (end, since) = self.majority;
+        let has_ended = now - since >= SLOW && periods.others.has_ended((now - since) / 2, now);
+        Ok(has_ended.then_some(QuorumError::MajorityCannotStore { epoch, end }))
+    }
+}
+
+impl Member {
+    /// The time of a slow write, while this node is busy with it or with the next one. Its timers end during its
+    /// own vote, too. So it neither campaigns nor grants a pre-vote meanwhile.
+    pub(super) fn slow_write(&self) -> Option<Duration> {
+        let writes = &self.metrics().writes;
+        let [_, last] = writes.last_two();
+        Some(writes.running()?.max(last)).filter(|write| *write >= SLOW)
+    }
+
+    /// The time of a slow write, while an election with such writes may still be running.
+    pub(super) fn slow_election(&self) -> Option<Duration> {
+        let (writes, election) = (&self.metrics().writes, self.election());
+        let is_undecided = election.leader.is_none() && self.log().position().epoch < election.epoch;
+
+        // A disk that has hung once is not slow. The write may have had one sync, and those of an election have two.
+        let write = writes.last_two().into_iter().min().filter(|write| *write >= SLOW)?;
+        (is_undecided && writes.since_last() < write * 2 * WRITES_OF_ELECTION).then_some(write)
+    }
+
+    /// From the end of a leadership because of the loader, until that has moved.
+    pub(super) fn stuck_loader(&self) -> Option<QuorumError> {
+        let offset = self.inner.periods.lock().stuck_loader?;
+        let is_stuck = offset == self.loader().position() && offset < self.ends().committed();
+        is_stuck.then_some(QuorumError::StuckLoader { offset })
+    }
+
+    fn last_writes(&self) -> Duration {
+        let [earlier, last] = self.metrics().writes.last_two();
+        earlier.max(last)
+    }
+}
