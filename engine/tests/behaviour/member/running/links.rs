@@ -238,9 +238,8 @@ fn observers_that_catch_up_together_share_a_limit_and_leave_the_voters_their_lea
             }
         });
         // The short fetch beside a long one has no share of its own.
-        println!("ONWAY {:?}", quorum.bytes_on_way_max.get() / MIB);
         assert!(
-            (40 * MIB..170 * MIB).contains(&quorum.bytes_on_way_max.get()),
+            (40 * MIB..136 * MIB).contains(&quorum.bytes_on_way_max.get()),
             "{:?}",
             quorum.bytes_on_way_max
         );
