@@ -278,6 +278,7 @@ impl Cluster {
             let has_append = |node: &Node| {
                 node.loaded_end() >= append.end
                     || self.world.is_one_way(node.id, append.leader.node)
+                    || self.world.has_black_hole(node.id, append.leader.node)
                     || node.memory.ahead_of.get() == Some(append.leader)
             };
             if healed.iter().all(|node| has_append(node)) {
