@@ -55,7 +55,7 @@ impl<E: Clone> StoredPage<E> {
     /// For [`prefetch`](crate::prefetch): the count of references, with which the header begins.
     #[inline(always)]
     pub(crate) fn touch_count(&self) -> usize {
-        Arc::count(&self.0)
+        Arc::strong_count(&self.0)
     }
 
     /// For [`prefetch`](crate::prefetch): the header and the ends.

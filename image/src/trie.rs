@@ -109,7 +109,7 @@ impl<V: Value> Trie<V> {
                 }
             }
             touch_all(searches[..count].iter().zip(parents), |((_, node), parent)| {
-                node.touch_tag() ^ parent.map_or(0, Arc::count)
+                node.touch_tag() ^ parent.map_or(0, Arc::strong_count)
             });
         }
         values
@@ -174,7 +174,7 @@ impl<V: Value> Node<V> {
     fn touch_count(&self) -> usize {
         match self {
             Node::Value(value) => value.touch_count(),
-            Node::Branch(branch) => Arc::count(&branch.children),
+            Node::Branch(branch) => Arc::strong_count(&branch.children),
         }
     }
 
