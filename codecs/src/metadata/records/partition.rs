@@ -49,7 +49,10 @@ const EMPTY: u8 = 1;
 const USUAL_BYTES_WITHOUT_LISTS: usize = 3 + 20 + 5 + 12 + 1;
 
 impl<'a> PartitionRecord<'a> {
-    /// A partition as Kafka's controller creates it: all replicas are in sync, the first one leads, and both epochs are 0.
+    /// A new partition on active brokers: all replicas are in sync, the first one leads, and both epochs are 0.
+    ///
+    /// Kafka's controller can also place a replica on a broker that is fenced or shuts down. It then leaves that broker out of `isr`,
+    /// and the first of the others is the `leader`. It also sets `directories`, which are empty here: all replicas are migrating.
     pub fn created(topic_id: Uuid, partition_id: i32, replicas: Array<'a, i32>) -> PartitionRecord<'a> {
         PartitionRecord {
             topic_id,
