@@ -2,7 +2,7 @@
 
 use crate::group::boxed;
 use crate::image::Image;
-use crate::map::Change;
+use crate::map::{Change, Map};
 use crate::nodes::{Broker, Controller};
 use crate::partition::Partition;
 use crate::security::{Acl, DelegationToken, ScramCredential, ScramUser};
@@ -47,11 +47,15 @@ pub enum Difference<'a> {
 }
 
 impl Image {
-    /// What differs between this image and `after`, in the order of snapshot records.
+    /// What differs between this image and `after`. The order is that of snapshot records, not that of the log, with two exceptions:
     ///
-    /// There is one exception to that order: a topic and its partitions are removed before another topic gets its name. If the
-    /// second image has the id of that topic under another name, it is then added again. For the partitions of one broker, use
-    /// [`changes_for_broker`](Image::changes_for_broker).
+    /// - A topic and its partitions are removed before another topic gets its name. If the second image has the id of that topic
+    ///   under another name, it is then added again.
+    /// - The new ACLs that deny come first, then the new ones that allow, the removed ones that allow, and the removed ones that deny.
+    ///   So an authorizer that keeps ACLs by their ids can apply them one by one. No state in between allows what both images deny,
+    ///   also with `allow.everyone.if.no.acl.found`. That holds because no controller gives the id of an ACL to another one.
+    ///
+    /// For the partitions of one broker, use [`changes_for_broker`](Image::changes_for_broker).
     ///
     /// If one image was replayed from the other, the parts that they share are not visited.
     pub fn differences<'a>(&'a self, after: &'a Image) -> impl Iterator<Item = Difference<'a>> + Send {
@@ -90,7 +94,7 @@ impl Image {
                 quotas.entries().map(move |(name, change)| D::Quota(entity, name, change.map(|quota| *quota)))
             })),
             boxed(both.and_then(Image::next_producer_id).if_different().map(D::NextProducerId)),
-            boxed(both.map(Image::acls).entries().map(|(id, change)| D::Acl(*id, change))),
+            boxed(of_acls(both.map(Image::acls))),
             boxed(
                 both.map(Image::scram_credentials)
                     .entries()
@@ -105,6 +109,21 @@ impl Image {
         .into_iter()
         .flatten()
     }
+}
+
+/// All additions come before all removals, so a resource that has an ACL in both images always has one. While permissions of both images
+/// exist, so do all denials of both.
+fn of_acls(acls: Change<&Map<Uuid, Acl>>) -> impl Iterator<Item = Difference<'_>> {
+    let step_of = |change: Change<&Acl>| match change.map(|acl| acl.permission_type) {
+        Change { after: Some(Acl::DENY), .. } => 0,
+        Change { after: Some(_), .. } => 1,
+        Change { before: Some(Acl::DENY), .. } => 3,
+        Change { .. } => 2,
+    };
+
+    (0..=3)
+        .flat_map(move |step| acls.entries().filter(move |(_, change)| step_of(*change) == step))
+        .map(|(id, change)| Difference::Acl(*id, change))
 }
 
 /// The topics that may differ, in the order of their ids. But if a name passes to a lower id, its old topic is removed just before that id.
