@@ -12,11 +12,11 @@
 use serde::{Serialize, de::DeserializeOwned};
 use std::collections::HashMap;
 use std::io::{Error, ErrorKind, Result};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::Mutex;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 const REQUEST_BYTES_MAX: u32 = 64 << 10;
 /// The response to a fetch has up to 8 MiB of records.
@@ -29,7 +29,18 @@ const IDLE_TIME_MAX: Duration = Duration::from_secs(600);
 /// Sends requests. Several calls can run at once, each on its own connection.
 #[derive(Default)]
 pub(crate) struct Pool {
-    idle: Mutex<HashMap<String, Vec<TcpStream>>>,
+    idle: Mutex<Idle>,
+}
+
+/// The connections to each address, with the times of their last responses.
+type Idle = HashMap<String, Vec<(TcpStream, Instant)>>;
+
+/// A call that has no response yet. If it gets none, the machine of the server may be gone, and each idle connection to
+/// it would cost another timeout. So its drop closes them, except those that have had a response meanwhile.
+struct Unanswered<'a> {
+    pool: &'a Pool,
+    address: &'a str,
+    since: Instant,
 }
 
 impl Pool {
@@ -38,20 +49,22 @@ impl Pool {
     /// After `ConnectionRefused`, nothing was sent. After any other error, the server may have the request.
     /// An error, or a drop of this future, closes the connection, so no later call gets this response.
     pub(crate) async fn call<R: DeserializeOwned>(&self, to: &str, request: &impl Serialize) -> Result<R> {
+        let unanswered = Unanswered { pool: self, address: to, since: Instant::now() };
         let mut stream = self.connection(to).await?;
         write_frame(&mut stream, request).await?;
         let response = read_frame(&mut stream, RESPONSE_BYTES_MAX).await?;
+        std::mem::forget(unanswered);
 
-        let mut idle = self.idle.lock().await;
+        let mut idle = self.idle();
         let streams = idle.entry(to.to_owned()).or_default();
         if streams.len() < IDLE_CONNECTIONS_MAX {
-            streams.push(stream);
+            streams.push((stream, Instant::now()));
         }
         Ok(response)
     }
 
     async fn connection(&self, address: &str) -> Result<TcpStream> {
-        while let Some(stream) = self.idle.lock().await.get_mut(address).and_then(Vec::pop) {
+        while let Some((stream, _)) = self.idle().get_mut(address).and_then(Vec::pop) {
             // An idle connection has nothing to read, unless the server has closed it.
             if stream.try_read(&mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock) {
                 return Ok(stream);
@@ -61,6 +74,18 @@ impl Pool {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
         Ok(stream)
+    }
+
+    fn idle(&self) -> MutexGuard<'_, Idle> {
+        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Drop for Unanswered<'_> {
+    fn drop(&mut self) {
+        if let Some(streams) = self.pool.idle().get_mut(self.address) {
+            streams.retain(|(_, answered)| *answered > self.since);
+        }
     }
 }
 

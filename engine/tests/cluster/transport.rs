@@ -51,6 +51,46 @@ async fn a_dropped_call_closes_its_connection_so_that_no_other_call_gets_its_res
 }
 
 #[tokio::test]
+async fn silent_connections_cost_one_call_together() {
+    let ((listener, address), pool) = (listen().await, Pool::default());
+    let server = async {
+        let mut streams = Vec::new();
+        for _ in 0..16 {
+            streams.push(accept_request(&listener).await.0);
+        }
+        for stream in &mut streams {
+            stream.write_all(&frame(1)).await.unwrap();
+        }
+        streams
+    };
+    let calls = join_all((0..16).map(|_| pool.call::<u8>(&address, &1u8)));
+    let (_, _silent) = soon(async { tokio::join!(calls, server) }).await;
+
+    timeout(Duration::from_millis(1), pool.call::<u8>(&address, &2u8)).await.unwrap_err();
+    let (response, _) =
+        soon(async { tokio::join!(pool.call::<u8>(&address, &3u8), echo_once(&listener)) }).await;
+    assert_eq!(response.unwrap(), 3);
+}
+
+#[tokio::test]
+async fn a_dropped_call_leaves_the_connection_that_has_answered_meanwhile() {
+    let ((listener, address), pool) = (listen().await, Pool::default());
+    let overtake = async {
+        let hanging = accept_request(&listener).await;
+        (hanging, tokio::join!(pool.call::<u8>(&address, &2u8), echo_once(&listener)).1)
+    };
+    let (_hanging, mut kept) = tokio::select! {
+        response = pool.call::<u8>(&address, &1u8) => panic!("{response:?}"),
+        streams = soon(overtake) => streams,
+    };
+
+    tokio::select! {
+        response = pool.call::<u8>(&address, &3u8) => panic!("{response:?}"),
+        request = soon(read_request(&mut kept)) => assert_eq!(request, 3),
+    }
+}
+
+#[tokio::test]
 async fn a_connection_that_the_server_has_closed_is_not_used_again() {
     let ((listener, address), pool) = (listen().await, Pool::default());
 
