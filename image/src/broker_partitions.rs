@@ -1,4 +1,4 @@
-//! The partitions of one broker: those that it has, and what changes for it between two images.
+//! The partitions of one broker: those that it has, those that it has lost while it was down, and what changes for it between two images.
 //!
 //! The image has no index by broker. A scan reads the replicas in the packed form, and unpacks only the partitions of the broker.
 
@@ -9,6 +9,7 @@ use crate::partition::Partition;
 use crate::prefetch::prefetched;
 use crate::topics::Topic;
 use crate::trie::Value;
+use kraftlog_codecs::uuid::Uuid;
 
 /// What has changed for one broker. [`Image::changes_for_broker`] finds these.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -43,11 +44,35 @@ impl Image {
         })
     }
 
+    /// Those of the `stored` partitions that the broker does not have in this image: their topic was deleted, and perhaps created
+    /// again, or they have moved away. Each one is the name of its topic, its number, and the id of its topic.
+    ///
+    /// A broker calls this at each start, on the image of `Loader::caught_up`. That image must also be the first one that it gives to
+    /// [`changes_for_broker`](Image::changes_for_broker), so that it misses no loss in between.
+    ///
+    /// **Set these partitions aside, and do not delete them.** An image can be older than the stored partitions, as after a restore
+    /// of the controllers from a backup. Kafka renames such a directory to `*-stray`.
+    #[doc(alias("stray"))]
+    pub fn lost_partitions<N: AsRef<str>>(
+        &self,
+        broker: i32,
+        stored: impl IntoIterator<Item = (N, i32, Uuid)>,
+    ) -> Vec<(N, i32, Uuid)> {
+        let is_lost = |(name, number, topic_id): &(N, i32, Uuid)| {
+            let topic = self.topics().by_id(*topic_id).filter(|topic| topic.name() == name.as_ref());
+            let partition = topic.and_then(|topic| topic.partition(*number));
+            partition.is_none_or(|partition| !partition.replicas.contains(broker))
+        };
+        stored.into_iter().filter(is_lost).collect()
+    }
+
     /// What a broker must do to get from this image to `after`: first all partitions that it has lost, and then those that it leads
     /// or follows and that are new to it or have changed.
     ///
-    /// So a broker can keep its partitions by name, also if a topic was deleted and created again. It begins with
-    /// `Image::default()`, and may skip images. If one image was replayed from the other, the parts that they share are not visited.
+    /// So a broker can keep its partitions by name, also if a topic was deleted and created again. At a start, it sets
+    /// aside its [`lost_partitions`](Image::lost_partitions), and then begins with `Image::default()`. It may skip images.
+    ///
+    /// If one image was replayed from the other, the parts that they share are not visited.
     /// The call compares the images, and the iterator only unpacks the partitions.
     ///
     /// Each change of a partition counts, also one of its in-sync replicas. A new election has another

@@ -1,32 +1,57 @@
 //! A broker follows the log without a vote, and keeps the partitions that the controllers give it.
 
-use crate::tcp;
+use crate::{Result, tcp};
+use kraftlog::codecs::uuid::Uuid;
 use kraftlog::image::BrokerChange::{self, Follows, Leads, Lost};
 use kraftlog::image::Image;
 use kraftlog::prelude::*;
-use std::collections::BTreeMap;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::path::Path;
 use tokio::net::TcpListener;
 
 /// The leader of each partition, or -1. The key is a name such as `orders-0`, as for Kafka's directories.
 pub(crate) type Partitions = BTreeMap<String, i32>;
 
-pub(crate) async fn run(node: &Member, listener: TcpListener) -> Result<(), EngineError> {
+/// A real broker has a directory with the records of each partition. This one has a file with their topics, numbers, and topic ids.
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct Stored {
+    pub(crate) kept: BTreeSet<(String, i32, Uuid)>,
+    /// Only an operator deletes these.
+    pub(crate) set_aside: BTreeSet<(String, i32, Uuid)>,
+}
+
+pub(crate) async fn run(node: &Member, file: &Path, listener: TcpListener) -> Result {
     // A real broker serves the records of its partitions. This one only lists them.
     let (partitions, listed) = tokio::sync::watch::channel(Partitions::new());
     tokio::spawn(tcp::serve(listener, move |()| std::future::ready(listed.borrow().clone())));
 
     // Until it has caught up, the loader has only an old state.
-    let mut loader = node.loader().clone();
-    loader.caught_up().await?;
+    let (mut loader, id) = (node.loader().clone(), node.id().0);
+    let (mut old, mut new) = (Image::default(), loader.caught_up().await?);
 
-    let mut old = Image::default();
-    while let Some(new) = loader.next().await? {
-        for change in old.changes_for_broker(&new, node.id().0) {
+    // While the broker was down, topics may have been deleted, and partitions moved.
+    let mut stored = Stored::read(file)?;
+    for lost in new.lost_partitions(id, stored.kept.clone()) {
+        stored.kept.remove(&lost);
+        stored.set_aside.insert(lost);
+    }
+    stored.write(file).await?;
+
+    loop {
+        let changes = Vec::from_iter(old.changes_for_broker(&new, id));
+        if stored.apply(&changes) {
+            stored.write(file).await?;
+        }
+        for change in changes {
             partitions.send_modify(|partitions| apply(partitions, change));
         }
-        old = new;
+
+        let Some(next) = loader.next().await? else { return Ok(()) };
+        (old, new) = (new, next);
     }
-    Ok(())
 }
 
 /// The loader can skip images, so a topic may have been deleted and created again. The lost partitions come
@@ -40,4 +65,44 @@ fn apply(partitions: &mut Partitions, change: BrokerChange<'_>) {
         }
         _ => None,
     };
+}
+
+impl Stored {
+    /// True if a partition has come or gone.
+    fn apply(&mut self, changes: &[BrokerChange<'_>]) -> bool {
+        let mut has_changed = false;
+        for change in changes {
+            has_changed |= match change {
+                Lost(topic, partition) => self.kept.remove(&(topic.name().into(), partition.id, topic.id())),
+                Leads(topic, partition) | Follows(topic, partition) => {
+                    self.kept.insert((topic.name().into(), partition.id, topic.id()))
+                }
+                _ => false,
+            };
+        }
+        has_changed
+    }
+
+    pub(crate) fn read(file: &Path) -> Result<Stored> {
+        match fs::read(file) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Stored::default()),
+            bytes => {
+                Ok(postcard::from_bytes(&bytes?).map_err(|error| format!("{}: {error}", file.display()))?)
+            }
+        }
+    }
+
+    /// A crash leaves the old file or the new one. The next start corrects an old one.
+    #[allow(clippy::disallowed_methods, reason = "this file is the program's own")]
+    async fn write(&self, file: &Path) -> Result {
+        let (bytes, file) = (postcard::to_allocvec(self).map_err(io::Error::other)?, file.to_owned());
+        let replace = move || {
+            let next = file.with_extension("next");
+            let mut out = File::create(&next)?;
+            out.write_all(&bytes)?;
+            out.sync_all()?;
+            fs::rename(next, file)
+        };
+        Ok(tokio::task::spawn_blocking(replace).await??)
+    }
 }

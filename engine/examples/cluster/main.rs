@@ -27,6 +27,7 @@ use kraftlog::prelude::*;
 use kraftlog::quorum::{Peer, Request, Response};
 use messages::{Call, Reply};
 use std::io;
+use std::path::Path;
 use tokio::net::TcpListener;
 use tokio::time::sleep;
 
@@ -54,7 +55,7 @@ async fn start(args: &[String]) -> Result {
     match action.as_str() {
         // Never format because a directory is empty. Its disk may be lost, with the votes of this node.
         "format" => Ok(format(&FormatRequest::new(config, CLUSTER_ID)).await.map(drop)?),
-        "run" => run(config, TcpListener::bind(listen).await?).await,
+        "run" => run(config, directory.as_ref(), TcpListener::bind(listen).await?).await,
         _ => Err(USAGE.into()),
     }
 }
@@ -72,14 +73,14 @@ fn configure(id: i32, directory: &str, voters: &[String]) -> Result<NodeConfig> 
     Ok(config.build()?)
 }
 
-async fn run(config: NodeConfig, listener: TcpListener) -> Result {
+async fn run(config: NodeConfig, directory: &Path, listener: TcpListener) -> Result {
     let node = Member::builder(config).no_op_records().start().await?;
 
     let pool = tcp::Pool::default();
     let quorum = node.run(|to, request| send(&pool, to, request), sleep, end_of_input());
     tokio::select! {
         stopped = quorum => stopped?,
-        failed = serve(node.clone(), listener) => failed?,
+        failed = serve(node.clone(), directory, listener) => failed?,
     }
     Ok(node.close().await?)
 }
@@ -91,11 +92,11 @@ async fn send(pool: &tcp::Pool, to: Peer, request: Request) -> io::Result<Respon
     }
 }
 
-async fn serve(node: Member, listener: TcpListener) -> Result {
+async fn serve(node: Member, directory: &Path, listener: TcpListener) -> Result {
     if node.is_voter() {
         tcp::serve(listener, move |call| controller::answer(node.clone(), call)).await
     } else {
-        Ok(broker::run(&node, listener).await?)
+        broker::run(&node, &directory.join("stored-partitions"), listener).await
     }
 }
 

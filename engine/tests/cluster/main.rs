@@ -6,6 +6,8 @@
 #![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
 #![allow(clippy::disallowed_methods, reason = "these tests run real processes in real time")]
 
+#[path = "../../examples/cluster/broker.rs"]
+mod broker;
 #[path = "../../examples/cluster/client.rs"]
 #[cfg(target_os = "linux")]
 mod client;
@@ -17,4 +19,7 @@ mod tcp;
 
 #[cfg(target_os = "linux")]
 mod processes;
+mod restart;
 mod transport;
+
+type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error>>;

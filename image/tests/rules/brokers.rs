@@ -45,3 +45,26 @@ fn a_topic_with_another_id_or_name_is_lost_and_new_although_its_partitions_are_e
     assert_eq!(changes(&before, &image(3, "a"), 1), ["lost a-0", "leads a-0"]);
     assert_eq!(changes(&before, &image(2, "b"), 1), ["lost a-0", "leads b-0"]);
 }
+
+#[test]
+fn a_broker_that_was_down_hears_which_of_its_stored_partitions_it_has_lost() {
+    let named = |name, number| record!(TopicRecord, name, topic_id: id(number));
+    let image = loaded([
+        named("orders", 1),
+        partition(1, 0),
+        placed(1, 1, &[2, 3], &[]),
+        named("created-again", 3),
+        partition(3, 0),
+    ]);
+    let kept = ("orders", 0, id(1));
+    let lost = [
+        ("orders", 1, id(1)),
+        ("orders", 2, id(1)),
+        ("created-again", 0, id(2)),
+        ("deleted", 0, id(4)),
+        ("other-name", 0, id(1)),
+    ];
+
+    assert_eq!(image.lost_partitions(1, [kept].into_iter().chain(lost)), lost);
+    assert_eq!(image.lost_partitions(2, [kept, lost[0]]), []);
+}
