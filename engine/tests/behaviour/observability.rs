@@ -156,6 +156,13 @@ fn every_metric_is_published_under_the_name_in_the_documentation() {
     assert_eq!(size, 2.0 * batch(0, 3, 5).len() as f64);
 }
 
+#[test]
+fn the_documentation_names_our_version_of_the_crate_metrics() {
+    let mut manifest = include_str!("../../../Cargo.toml").lines();
+    let version = manifest.find_map(|line| line.strip_prefix("metrics = ")).unwrap().trim_matches('"');
+    assert!(DOCUMENT.contains(&format!("crate, version {version}.")), "{version}");
+}
+
 // After a second open, the counters stood still until they had passed their old values.
 #[test]
 fn published_values_continue_after_an_open_and_labels_keep_logs_apart() {

@@ -12,25 +12,31 @@ pub(crate) enum QuorumRole {
     Candidate,
     /// A voter that has waited for a leader in vain, and asks for pre-votes.
     Prospective,
+    /// The same, with a vote for another node in this epoch.
+    ProspectiveVoted,
     Follower,
     /// It follows a leader, and is no voter.
     Observer,
     /// It knows no leader, and does not campaign.
     Unattached,
+    /// The same, with a vote for another node in this epoch.
+    UnattachedVoted,
     /// Its log is closed or fenced.
     Stopped,
 }
 
 impl QuorumRole {
     #[cfg(all(feature = "loader", feature = "metrics"))]
-    pub(crate) const ALL: [QuorumRole; 8] = [
+    pub(crate) const ALL: [QuorumRole; 10] = [
         QuorumRole::Leader,
         QuorumRole::Resigned,
         QuorumRole::Candidate,
         QuorumRole::Prospective,
+        QuorumRole::ProspectiveVoted,
         QuorumRole::Follower,
         QuorumRole::Observer,
         QuorumRole::Unattached,
+        QuorumRole::UnattachedVoted,
         QuorumRole::Stopped,
     ];
 
@@ -41,9 +47,11 @@ impl QuorumRole {
             QuorumRole::Resigned => "resigned",
             QuorumRole::Candidate => "candidate",
             QuorumRole::Prospective => "prospective",
+            QuorumRole::ProspectiveVoted => "prospective-voted",
             QuorumRole::Follower => "follower",
             QuorumRole::Observer => "observer",
             QuorumRole::Unattached => "unattached",
+            QuorumRole::UnattachedVoted => "unattached-voted",
             QuorumRole::Stopped => "stopped",
         }
     }
@@ -92,6 +100,10 @@ impl RoleFacts {
         let was_candidate =
             before.is_some_and(|before| before.role == QuorumRole::Candidate && before.epoch == epoch);
         let is_about_to_lead = self.is_recorded_leader && was_candidate;
+        let (prospective, unattached) = match vote {
+            Some(_) => (QuorumRole::ProspectiveVoted, QuorumRole::UnattachedVoted),
+            None => (QuorumRole::Prospective, QuorumRole::Unattached),
+        };
 
         if self.is_stopped {
             QuorumRole::Stopped
@@ -100,11 +112,11 @@ impl RoleFacts {
         } else if leader.is_none() && (has_own_vote || is_about_to_lead) {
             QuorumRole::Candidate
         } else if self.misses_leader {
-            if self.is_voter { QuorumRole::Prospective } else { QuorumRole::Unattached }
+            if self.is_voter { prospective } else { unattached }
         } else if self.is_recorded_leader {
             QuorumRole::Resigned
         } else if leader.is_none() {
-            QuorumRole::Unattached
+            unattached
         } else if self.is_voter {
             QuorumRole::Follower
         } else {

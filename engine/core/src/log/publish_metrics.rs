@@ -5,6 +5,8 @@
 //!
 //! Exporters may add a declared unit to a name. So only names that end with their unit declare one.
 
+#[cfg(feature = "loader")]
+use crate::contents::role::QuorumRole;
 use crate::log::handle::MetadataLog;
 use crate::metrics::latency::LatencyHistogram;
 use crate::metrics::{COUNTER_TEXTS, LATENCY_TEXTS};
@@ -108,6 +110,31 @@ impl Publisher<'_> {
     pub(crate) fn raft_gauge(&self, name: &str, text: &'static str, value: f64) {
         for prefix in RAFT_PREFIXES {
             self.set_gauge(&format!("{prefix}_{name}"), &[], text, value);
+        }
+    }
+
+    /// One of Kafka's gauges of the last applied record: as a broker's in both spellings, and as a controller's.
+    #[cfg(feature = "loader")]
+    pub(crate) fn last_applied_gauge(&self, name: &str, text: &'static str, value: i64) {
+        for name in [
+            format!("kafka_server_broker_metadata_metrics_last_applied_record_{name}"),
+            format!("kafka_server_brokermetadatametrics_last_applied_record_{name}"),
+            format!("kafka_controller_kafkacontroller_lastappliedrecord{}", name.replace('_', "")),
+        ] {
+            self.gauge(&name, &[], text, value);
+        }
+    }
+
+    /// Kafka's `current-state` is a text, of which exporters make a label. The JMX exporter's example and Strimzi's Metrics Reporter
+    /// give the metric the same name, but not the label.
+    #[cfg(feature = "loader")]
+    pub(crate) fn role_gauges(&self, current: QuorumRole) {
+        let text = "1 for the role of the node, 0 for the others.";
+        for role in QuorumRole::ALL {
+            let (strimzi, value) = (("current_state", role.name()), i64::from(role == current));
+            let both = [("state", role.name()), strimzi];
+            self.gauge("kafka_server_raft_metrics_current_state_info", &both, text, value);
+            self.gauge("kafka_server_raftmetrics_current_state", &[strimzi], text, value);
         }
     }
 

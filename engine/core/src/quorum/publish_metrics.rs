@@ -7,16 +7,6 @@ use crate::contents::role::QuorumRole;
 use crate::log::publish_metrics::Publisher;
 use std::time::Duration;
 
-/// How the rules of the JMX exporter's example and those of Strimzi name Kafka's `broker-metadata-metrics`.
-const LOADER_PREFIXES: [&str; 2] =
-    ["kafka_server_broker_metadata_metrics", "kafka_server_brokermetadatametrics"];
-
-/// Kafka's `current-state` is a text. The same two sets of rules make it a label: the metric, and that label.
-const ROLE_NAMES: [(&str, &str); 2] = [
-    ("kafka_server_raft_metrics_current_state_info", "state"),
-    ("kafka_server_raftmetrics_current_state", "current_state"),
-];
-
 impl Member {
     /// Gives the metrics of this node to the recorder of the `metrics` crate: role, leader, epoch, voters, commit
     /// latency, the lag of the loader, and [those of the log](crate::MetadataLog::publish_metrics).
@@ -33,6 +23,7 @@ impl Member {
     pub fn publish_metrics_with(&self, labels: &[(&str, &str)]) {
         self.log().publish_metrics_and(labels, |out| {
             self.publish_role(out);
+            self.publish_unreachable_voters(out);
             self.publish_commit_latency(out);
             self.publish_loader(out);
         });
@@ -40,12 +31,7 @@ impl Member {
 
     fn publish_role(&self, out: &Publisher<'_>) {
         let Some(state) = self.log().role_state() else { unreachable!("the log of a member has a role") };
-        for role in QuorumRole::ALL {
-            for (name, label) in ROLE_NAMES {
-                let text = "1 for the role of the node, 0 for the others.";
-                out.gauge(name, &[(label, role.name())], text, i64::from(role == state.role));
-            }
-        }
+        out.role_gauges(state.role);
 
         let leads = state.role == QuorumRole::Leader;
         let text = "1 on the leader, otherwise 0.";
@@ -65,6 +51,17 @@ impl Member {
             out.raft_gauge(name, text, f64::from(value));
         }
         out.raft_gauge("number_of_voters", "Number of voters.", self.voters().len() as f64);
+    }
+
+    fn publish_unreachable_voters(&self, out: &Publisher<'_>) {
+        let count = self.lasting_leadership().map_or(0, |leadership| {
+            // A voter that has never fetched from this leader is not listed.
+            let replicas = leadership.replicas();
+            let is_reached = |voter| replicas.iter().any(|one| one.key == voter && !one.is_unreachable);
+            self.other_voters().into_iter().filter(|voter| !is_reached(*voter)).count()
+        });
+        let text = "Voters that the leader does not reach; 0 on other nodes.";
+        out.gauge("kraftlog_unreachable_voters", &[], text, count as i64);
     }
 
     fn publish_commit_latency(&self, out: &Publisher<'_>) {
@@ -87,15 +84,13 @@ impl Member {
         );
 
         let time_ms = image.timestamp_ms;
-        let age_ms = if time_ms < 0 { -1 } else { self.log().now_ms().saturating_sub(time_ms).max(0) };
+        let age_ms = self.log().now_ms().saturating_sub(time_ms).max(0);
         for (name, text, value) in [
             ("offset", "Last offset in the newest image.", image.end_offset - 1),
             ("timestamp", "Time of the last batch in the newest image; -1 without one.", time_ms),
-            ("lag_ms", "Age of the last batch in the newest image; -1 without one.", age_ms),
+            ("lag_ms", "Time since the last batch in the newest image, or since 1970.", age_ms),
         ] {
-            for prefix in LOADER_PREFIXES {
-                out.gauge(&format!("{prefix}_last_applied_record_{name}"), &[], text, value);
-            }
+            out.last_applied_gauge(name, text, value);
         }
     }
 }

@@ -10,8 +10,18 @@ use kraftlog::prelude::*;
 use std::sync::atomic::Ordering;
 
 const ROLE: &str = "the node has a new role or epoch";
-const ROLES: [&str; 8] =
-    ["leader", "resigned", "candidate", "prospective", "follower", "observer", "unattached", "stopped"];
+const ROLES: [&str; 10] = [
+    "leader",
+    "resigned",
+    "candidate",
+    "prospective",
+    "prospective-voted",
+    "follower",
+    "observer",
+    "unattached",
+    "unattached-voted",
+    "stopped",
+];
 
 /// One recorder for all nodes and for the whole test, so that it keeps old values.
 #[derive(Default)]
@@ -31,12 +41,12 @@ impl Exporter {
     /// Exactly one role is 1, in both spellings.
     fn role(&self, node: &Member) -> &'static str {
         let shown = |series: &str| {
-            let is_shown = |role: &&str| self.gauge(node, &format!("{series}={role}")) != 0.0;
+            let is_shown = |role: &&str| self.gauge(node, &series.replace("ROLE", role)) != 0.0;
             Vec::from_iter(ROLES.into_iter().filter(is_shown))
         };
-        let roles = shown("kafka_server_raft_metrics_current_state_info state");
+        let roles = shown("kafka_server_raft_metrics_current_state_info state=ROLE current_state=ROLE");
 
-        assert_eq!(roles, shown("kafka_server_raftmetrics_current_state current_state"));
+        assert_eq!(roles, shown("kafka_server_raftmetrics_current_state current_state=ROLE"));
         assert_eq!(roles.len(), 1, "{roles:?}");
         roles[0]
     }
@@ -94,7 +104,9 @@ fn the_metrics_follow_an_election_an_outage_and_a_close() {
         quorum.sleep(10_000).await;
         assert!(exporter.has_no_leader(nodes));
         for node in nodes {
-            assert_eq!(exporter.role(node), if node.is_voter() { "prospective" } else { "unattached" });
+            let role = if node.is_voter() { "prospective" } else { "unattached" };
+            let voted = if exporter.raft(node, "current_vote") < 0.0 { "" } else { "-voted" };
+            assert_eq!(exporter.role(node), format!("{role}{voted}"));
             assert_eq!(exporter.raft(node, "current_leader"), -1.0);
         }
 
@@ -118,6 +130,59 @@ fn a_voter_shows_its_vote() {
     let _leadership = place.run(elect(&one, &[&two]));
 
     assert_eq!([&two, &three].map(|node| exporter.raft(node, "current_vote")), [1.0, -1.0]);
+    assert_eq!([&two, &three].map(|node| exporter.role(node)), ["unattached-voted", "unattached"]);
+}
+
+#[test]
+fn the_leader_counts_a_voter_that_has_never_fetched_and_one_with_a_wrong_address() {
+    let exporter = Exporter::default();
+    let unreachable = |node| exporter.gauge(node, "kraftlog_unreachable_voters");
+
+    let quorum = Running::new(1, 3);
+    quorum.run(async {
+        let (old, _leadership) = quorum.settled().await;
+        quorum.cut_off.set(Some(old));
+        quorum.sleep(10_000).await;
+
+        let (leader, _leadership) = quorum.settled().await;
+        let follower = 3 - old - leader;
+        assert_eq!([leader, follower, old].map(|at| unreachable(&quorum.nodes[at])), [1.0, 0.0, 0.0]);
+
+        quorum.cut_off.set(None);
+        quorum.sleep(5000).await;
+        assert_eq!(unreachable(&quorum.nodes[leader]), 0.0);
+    });
+
+    let quorum = grown(1, 3);
+    quorum.run(async {
+        let (leader, leadership) = quorum.settled().await;
+        let voter = &quorum.nodes[(leader + 1) % 3];
+        let mut typo = voter.endpoints();
+        typo[0].port += 90;
+
+        for (endpoints, expected) in [(typo, 1.0), (voter.endpoints(), 0.0)] {
+            leadership.update_voter(voter.key(), endpoints).unwrap().committed().await.unwrap();
+            quorum.sleep(5000).await;
+            assert_eq!(exporter.gauge(&quorum.nodes[leader], "kraftlog_unreachable_voters"), expected);
+        }
+    });
+}
+
+#[test]
+fn the_lag_of_a_broker_that_never_had_a_record_grows_with_the_clock() {
+    let (place, exporter) = (simulated(), Exporter::default());
+    let node = broker(&place);
+    let lags = || {
+        [
+            "kafka_server_broker_metadata_metrics_last_applied_record_lag_ms",
+            "kafka_controller_kafkacontroller_lastappliedrecordlagms",
+        ]
+        .map(|series| exporter.gauge(&node, series))
+    };
+
+    let before = lags();
+    place.run(place.rt.sleep(std::time::Duration::from_secs(600)));
+    assert!(before[0] > 0.0 && lags().into_iter().all(|lag| lag >= before[0] + 600_000.0), "{:?}", lags());
 }
 
 #[test]
@@ -133,7 +198,10 @@ fn a_follower_reports_an_outage_once_and_each_event_of_the_quorum_names_its_node
     };
 
     let ((), events) = events_of(|| quorum.run(outage));
-    assert_eq!(roles(&events, NodeId(3), &["role", "epoch", "leader"]), ["prospective 1", "follower 1 1"]);
+    assert_eq!(
+        roles(&events, NodeId(3), &["role", "epoch", "leader"]),
+        ["prospective-voted 1", "follower 1 1"]
+    );
     assert_eq!(roles(&events, NodeId(1), &["role", "cause"]), ["resigned the future of `run` was dropped"]);
 
     for events in [election, events] {
@@ -159,7 +227,10 @@ fn each_role_from_the_start_to_the_close_is_one_event() {
         roles(&events, NodeId(1), &fields),
         [&until_restart[..], &["resigned 1", "stopped 1"]].concat()
     );
-    assert_eq!(roles(&events, NodeId(2), &fields)[..3], ["unattached 0", "unattached 1", "follower 1 1"]);
+    assert_eq!(
+        roles(&events, NodeId(2), &fields)[..3],
+        ["unattached 0", "unattached-voted 1", "follower 1 1"]
+    );
     assert_eq!(roles(&events, NodeId(2), &["voters", "is_voter"])[0], "[1, 2, 3] true");
 }
 
