@@ -472,7 +472,8 @@ impl Contents {
         self.marks.outside_transaction(self.replay_start()..end)
     }
 
-    /// False inside a transaction, and directly before one: a Kafka controller fails on a Begin marker that follows its snapshot.
+    /// False inside a transaction, and before a batch with a Begin marker: a Kafka controller fails on one that directly follows its
+    /// snapshot. The marks do not say whether the marker is the first record of its batch.
     pub(crate) fn may_end_snapshot(&self, end: Offset) -> bool {
         self.outside_transaction(end) == end && !self.marks.begins_at(end)
     }

@@ -126,17 +126,9 @@ impl LoaderLane {
                 heap::trim();
             }
             if let Some(at_least) = rest {
-                self.rest(at_least).await;
+                self.demand.rest(rt, at_least).await;
             }
         }
-    }
-
-    /// Between two transactions, there may be only a moment for a snapshot. An image that lags would miss each
-    /// of these moments, so the loader does not rest while a snapshot waits for one.
-    async fn rest(&self, at_least: Duration) {
-        let is_needed =
-            self.published.wait(|published| snapshots::is_waiting(&self.log, &published).then_some(()));
-        select(pin!(self.demand.rest(&**self.log.rt(), at_least)), pin!(is_needed)).await;
     }
 
     /// Reads the log a second time, because a conflict discards all batches since the last image.

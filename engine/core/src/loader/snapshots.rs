@@ -1,10 +1,12 @@
 //! Writes an image as a snapshot, on a lane of its own, while newer images are published. One is written at a time.
 //!
 //! A Kafka controller cannot replay a transaction that begins exactly at the end of its newest snapshot. So no snapshot is written
-//! before a batch with a Begin marker that the log has, committed or not. The log does not keep the place of a
-//! marker in its batch, but the loader sees it. If such a batch arrives later and begins with the marker, the
+//! before a batch that the log has, committed or not, and whose first record is a Begin marker. If such a batch arrives later, the
 //! next snapshot is due when the transaction has ended. The same holds for the one exception, a snapshot for a
 //! log that has lost all others, or cannot read a batch.
+//!
+//! Whether a snapshot is due depends on the end of its image, not on that of the log. Under a load of transactions, the log nearly
+//! always ends inside one, and the snapshot gets the image after the one before.
 
 use super::error::LoadError;
 use super::published::Published;
@@ -18,7 +20,7 @@ use crate::log::snapshot::write::{Frozen, SnapshotWriter};
 use crate::sync::oneshot::{Receiver, oneshot};
 use crate::values::error::reason;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
-use crate::values::outcome::read::{Isolation, ReadError};
+use crate::values::outcome::read::ReadError;
 use crate::values::snapshot::write_error::SnapshotWriteError;
 use crate::values::target::target;
 use kraftlog_image::Image;
@@ -40,26 +42,26 @@ pub(super) enum WantedBy {
 }
 
 pub(super) fn begin_if_due(log: &MetadataLog, published: &Arc<Observed<Published>>) {
-    let Published { image, replayed, written, begin_batch, snapshot_pause, .. } = published.view();
+    let Published { image, earlier_image, replayed, written, begin_batch, snapshot_pause, .. } =
+        published.view();
+    // Without an earlier one, the image of an open transaction ends directly before its Begin marker.
+    let Some(image) = earlier_image.or(replayed.open_transaction().is_none().then_some(image)) else {
+        return;
+    };
+    let end = id_of(&image).end_offset;
+
     let bytes_min = snapshot_pause.due_bytes_min(log.rt().monotonic());
     let has_just_failed = match written {
         Some((at, Err(error))) => !is_put_off(&error) && log.rt().monotonic() < at + PAUSE_AFTER_FAILURE,
         _ => false,
     };
     if image.metadata_version().is_some()
-        && replayed.open_transaction().is_none()
-        && (log.snapshot_due_from(bytes_min).is_some() || is_end_of_newest(log, begin_batch))
-        && log.latest_snapshot().is_none_or(|latest| latest.end_offset < id_of(&image).end_offset)
+        && (log.is_snapshot_due_at(end, bytes_min) || is_end_of_newest(log, begin_batch))
+        && log.latest_snapshot().is_none_or(|latest| latest.end_offset < end)
         && !has_just_failed
     {
         begin(log, published, &image, WantedBy::Loader);
     }
-}
-
-/// True if a snapshot is wanted, but none is being written.
-pub(super) fn is_waiting(log: &MetadataLog, published: &Published) -> bool {
-    let bytes_min = published.snapshot_pause.due_bytes_min(log.rt().monotonic());
-    !published.is_writing && (log.wants_snapshot(bytes_min) || is_end_of_newest(log, published.begin_batch))
 }
 
 /// Writes a snapshot whenever the log has lost its last one. Without it, no follower that is behind the log
@@ -157,12 +159,6 @@ fn is_end_of_newest(log: &MetadataLog, offset: Option<Offset>) -> bool {
     offset > Some(Offset::ZERO) && log.latest_snapshot().map(|id| id.end_offset) == offset
 }
 
-/// True if the batch with this offset has a Begin marker. An image ends at such a batch also while its transaction is open.
-async fn has_begin(log: &MetadataLog, offset: Offset) -> bool {
-    let Ok(next) = log.read(offset, Isolation::Uncommitted, 1).await else { return false };
-    next.records().flatten().any(|record| Mark::of_value(record.payload()) == Some(Mark::Begin))
-}
-
 async fn create(log: &MetadataLog, image: &Image) -> Result<SnapshotWriter, SnapshotWriteError> {
     let id = id_of(image);
     if log.lacks_snapshot() && image.provenance().is_batch_end {
@@ -171,7 +167,7 @@ async fn create(log: &MetadataLog, image: &Image) -> Result<SnapshotWriter, Snap
 
     // An image ends inside a batch only at a Begin marker. A log that does not check its records knows none.
     if !image.provenance().is_batch_end
-        || (!log.shared().config.check_records && has_begin(log, id.end_offset).await)
+        || (!log.shared().config.check_records && matches!(log.is_begin_at(id.end_offset).await, Ok(true)))
     {
         return Err(SnapshotWriteError::InsideTransaction { id, last_possible: None });
     }

@@ -75,13 +75,16 @@ impl State {
     }
 
     pub(super) fn apply(&mut self, step: &Replayed) -> Result<(), LoadError> {
+        let was_open = self.replayer.open_transaction().is_some();
         self.apply_to_image(step)?;
         let is_marked = |value: &[u8]| Mark::of_value(value).is_some();
         // The image has decoded the other records.
         if let Err(error) = self.replayed.apply_selected(step, is_marked) {
             self.broken_rule.get_or_insert(error);
         }
-        if self.broken_rule.is_some() {
+        // The next transaction may follow at once. Then only this image can become a snapshot.
+        let has_ended = was_open && self.replayer.open_transaction().is_none();
+        if has_ended || self.broken_rule.is_some() {
             self.make_image()?;
         }
         // A newer Kafka may have other rules.

@@ -99,6 +99,26 @@ on_every_backend! {
         log.close_blocking().unwrap();
     }
 
+    fn a_snapshot_ends_between_two_transactions_if_a_record_is_before_the_marker(place: &Place) {
+        for check_records in [false, true] {
+            let mut config = LogConfig::default();
+            (config.check_records, config.snapshot_every_bytes) = (check_records, 1);
+            let log = place.another().open_with(config).0;
+            lead(&log, 1, 0);
+            let append = |records: &[Vec<u8>]| log.append_records_and_wait(Epoch(1), records).unwrap().end();
+
+            append(&[version(33), begin()]);
+            // Below the log end, only whole steps of the index count for a snapshot.
+            (1..200).for_each(|number| _ = append(&[topic(number)]));
+            let between = append(&[end()]);
+            log.update_high_watermark(append(&[topic(200), begin()]));
+
+            let loader = Loader::start_without_node(&log).unwrap();
+            assert_eq!(newest(place, &log, &loader), Some(between));
+            log.close_blocking().unwrap();
+        }
+    }
+
     fn a_snapshot_that_a_transaction_follows_gets_a_successor(place: &Place) {
         let log = open(place, u64::MAX);
         lead(&log, 1, 0);

@@ -7,7 +7,7 @@ use crate::contents::marks::{Essentials, Mark};
 use crate::log::handle::MetadataLog;
 use crate::values::error::{ErrorKind, io_kind};
 use crate::values::ids::{Offset, SnapshotId};
-use crate::values::outcome::read::Isolation;
+use crate::values::outcome::read::{Isolation, ReadError};
 use crate::values::snapshot::fault::SnapshotError;
 use crate::values::snapshot::write_error::SnapshotWriteError;
 use kraftlog_codecs::batch::{Batch, BatchHeader};
@@ -15,7 +15,7 @@ use kraftlog_codecs::batch::{Batch, BatchHeader};
 impl MetadataLog {
     /// Refuses an id inside or directly before a transaction. Its offset is committed.
     pub(crate) async fn check_outside_transaction(&self, id: SnapshotId) -> Result<(), SnapshotWriteError> {
-        if self.shared().contents.with(|contents| contents.may_end_snapshot(id.end_offset)) {
+        if self.may_end_snapshot(id.end_offset).await {
             return Ok(());
         }
         Err(SnapshotWriteError::InsideTransaction {
@@ -24,13 +24,31 @@ impl MetadataLog {
         })
     }
 
+    /// It reads the next batch only if the marks cannot decide.
+    async fn may_end_snapshot(&self, end: Offset) -> bool {
+        let (is_sure, is_outside) = self
+            .shared()
+            .contents
+            .with(|contents| (contents.may_end_snapshot(end), contents.outside_transaction(end) == end));
+        is_sure || (is_outside && matches!(self.is_begin_at(end).await, Ok(false)))
+    }
+
+    /// True if the batch at this offset has a Begin marker as its first record.
+    pub(crate) async fn is_begin_at(&self, base: Offset) -> Result<bool, ReadError> {
+        let next = self.read(base, Isolation::Uncommitted, 1).await?;
+        let first = next.records().next();
+        Ok(matches!(first, Some(Ok(record)) if Mark::of_value(record.payload()) == Some(Mark::Begin)))
+    }
+
     /// The highest id of a new snapshot up to this offset.
-    async fn last_possible(&self, mut end_offset: Offset) -> Option<SnapshotId> {
+    async fn last_possible(&self, end: Offset) -> Option<SnapshotId> {
         let contents = &self.shared().contents;
-        while !contents.with(|contents| contents.may_end_snapshot(end_offset)) {
-            let begin = contents.with(|contents| contents.outside_transaction(end_offset));
-            let before = self.read(begin - 1, Isolation::Uncommitted, 1).await.ok()?;
-            end_offset = Offset(BatchHeader::parse(&before.bytes).ok()?.base_offset);
+        let outside = |end| contents.with(|contents| contents.outside_transaction(end));
+
+        let mut end_offset = outside(end);
+        while !self.may_end_snapshot(end_offset).await {
+            let before = self.read(end_offset - 1, Isolation::Uncommitted, 1).await.ok()?;
+            end_offset = outside(Offset(BatchHeader::parse(&before.bytes).ok()?.base_offset));
         }
         let epoch = contents.with(|contents| {
             contents.epoch_before(end_offset).filter(|_| end_offset > contents.replay_start())

@@ -12,6 +12,7 @@ mod reads;
 mod room;
 mod stalls;
 mod start;
+mod transactions;
 mod troubles;
 mod warnings;
 mod writes;
