@@ -200,9 +200,13 @@ impl CleaningLane {
             {
                 break;
             }
-            let is_too_large = extra_bytes > 0;
-            if !is_too_large && !self.is_too_old(*oldest, *len).await? {
-                break;
+            let is_expired =
+                if extra_bytes > 0 { Some(true) } else { self.is_too_old(*oldest, *len).await? };
+            match is_expired {
+                Some(true) => {}
+                Some(false) => break,
+                // It goes with the next one that has expired.
+                None => continue,
             }
             // The log never starts at a snapshot of another history.
             let epoch = shared.contents.with(|contents| contents.epochs().at(next.end_offset - 1));
@@ -213,18 +217,19 @@ impl CleaningLane {
         Ok(found)
     }
 
-    async fn is_too_old(&self, id: SnapshotId, len: u64) -> Result<bool, DeleteError> {
-        let Some(retention_ms) = self.shared.config.retention_ms else { return Ok(false) };
+    /// `None` if the time of the snapshot is in the future. One of the two clocks is wrong then, so its age is unknown.
+    async fn is_too_old(&self, id: SnapshotId, len: u64) -> Result<Option<bool>, DeleteError> {
+        let Some(retention_ms) = self.shared.config.retention_ms else { return Ok(Some(false)) };
         let path = checkpoint_path(&self.shared.part_dir, id);
         let head = match inspect(&*self.disk, &path, len).await {
             // Another program has removed it.
-            Err(cause) if cause.kind() == IoErrorKind::NotFound => return Ok(true),
+            Err(cause) if cause.kind() == IoErrorKind::NotFound => return Ok(Some(true)),
             head => head.map_err(SnapshotError::Io)?,
         };
         // Nobody can use a damaged one.
         let timestamp = head.map_or(i64::MIN, |head| head.last_contained_log_timestamp);
         let age = now_ms(&*self.shared.rt).saturating_sub(timestamp);
-        Ok(u64::try_from(age).is_ok_and(|age| age > retention_ms))
+        Ok(u64::try_from(age).ok().map(|age| age > retention_ms))
     }
 
     /// Checks that the snapshot can replace records: its file exists, every checksum is right, and it is durable. If this

@@ -68,7 +68,7 @@ pub struct LogConfig {
     /// 31 bits.
     pub segment_bytes_max: u64,
     /// A new segment begins when a batch is this much newer than the first one of the segment
-    /// (`metadata.log.segment.ms`).
+    /// (`metadata.log.segment.ms`). If a batch is this much older instead, the clock of this node decides.
     pub segment_ms: i64,
     /// A new snapshot is [due](crate::MetadataLog::snapshot_due) after this many committed bytes
     /// (`metadata.log.max.record.bytes.between.snapshots`). In a burst of records, a `Loader` writes fewer snapshots.
@@ -80,7 +80,8 @@ pub struct LogConfig {
     /// is removed, and the records before the next one. The newest snapshot always stays. `None`: the size does not matter.
     pub retention_bytes: Option<u64>,
     /// Limit for the age of a snapshot's last record (`metadata.max.retention.ms`). An older snapshot is removed, and the
-    /// records before the next one. The newest snapshot always stays. `None`: the age does not matter.
+    /// records before the next one. One with a time in the future goes with the next one that is too old. The newest snapshot
+    /// always stays. `None`: the age does not matter.
     pub retention_ms: Option<u64>,
     /// Time between two [cleanings](crate::MetadataLog::clean) that the log does itself. 0: it does none.
     pub clean_every_ms: u64,

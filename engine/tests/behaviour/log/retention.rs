@@ -2,7 +2,7 @@
 
 use crate::support::sim_node::{disks_during, in_lane, machine, part, try_open, used_bytes};
 use crate::support::snapshots::{checkpoint_names, numbered};
-use crate::support::{Place, append, append_from_leader, big_batch, chain, voters, voters_batch};
+use crate::support::{Place, append, append_from_leader, batch_at, big_batch, chain, voters, voters_batch};
 use kraftlog::snapshot::SnapshotError;
 use kraftlog::{
     DeleteError, Epoch, ErrorKind, Isolation, LogConfig, MetadataLog, Offset, Preallocation, ReadError,
@@ -531,6 +531,60 @@ fn a_missing_old_snapshot_does_not_stop_the_retention_by_age() {
         log.rt().sleep(Duration::from_secs(3600)).await;
         assert_eq!(log.clean().await.unwrap(), Offset(10));
     });
+}
+
+const DAY_MS: i64 = 86_400_000;
+
+fn days_from_now(log: &MetadataLog, days: i64) -> i64 {
+    i64::try_from(log.rt().now().as_millis()).unwrap() + days * DAY_MS
+}
+
+async fn append_dated(log: &MetadataLog, days: i64) {
+    let batch = batch_at(0, 1, 1, days_from_now(log, days));
+    log.append_as_leader(Epoch(1), batch).unwrap().durable().await.unwrap();
+}
+
+#[test]
+fn a_wrong_time_neither_stops_the_retention_by_age_nor_removes_young_snapshots() {
+    for (days, start) in [
+        (&[-30, 3650, 3650, -20, -5, -1][..], 5),
+        (&[-30, -3650, -20, -5, -1], 4),
+        (&[-30, 3650, -5, -1], 2),
+        (&[-5, -3650, -1], 0),
+        (&[3650, 3650, 3650], 0),
+    ] {
+        let mut config = LogConfig::default();
+        config.clean_every_ms = 0;
+        let machine = machine(Latency::None);
+        machine.block_on(async {
+            let log = try_open(&machine, config).await.unwrap().0;
+            log.initialize_leader_epoch(Epoch(1)).await.unwrap();
+            for day in days {
+                append_dated(&log, *day).await;
+                write_snapshot(&log, log.end_offset().0, 1).await;
+            }
+            assert_eq!(log.clean().await.unwrap(), Offset(start), "{days:?}");
+        });
+    }
+}
+
+#[test]
+fn segments_roll_by_time_after_a_clock_was_ahead_and_while_the_leaders_is_behind() {
+    // The first batch has one error of the clock, and all later ones have the other.
+    for (first, later, rolled) in [(0, 0, 2), (3650, 0, 3), (0, -3650, 2)] {
+        let machine = machine(Latency::None);
+        machine.block_on(async {
+            let log = try_open(&machine, LogConfig::default()).await.unwrap().0;
+            log.initialize_leader_epoch(Epoch(1)).await.unwrap();
+            append_dated(&log, first).await;
+
+            for _ in 0..10 {
+                append_dated(&log, later).await;
+                log.rt().sleep(Duration::from_secs(2 * 86_400)).await;
+            }
+            assert_eq!(log.metrics().segments_rolled(), rolled, "{first} and {later} days");
+        });
+    }
 }
 
 #[test]

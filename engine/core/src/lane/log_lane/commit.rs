@@ -164,7 +164,8 @@ impl LogLane {
             let active = contents.active();
             let mut group = Group { appends: 0, bytes: 0, position: active.bytes, needs_roll: false };
             for next in appends(&self.pending) {
-                let needs_roll = must_roll(active, group.bytes as u64, &next.batches, config);
+                let needs_roll =
+                    must_roll(active, group.bytes as u64, &next.batches, config, &*self.shared.rt);
                 let bytes = group.bytes + next.bytes.len();
                 if group.appends == 0 {
                     group.needs_roll = needs_roll;

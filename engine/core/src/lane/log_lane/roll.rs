@@ -6,31 +6,43 @@
 use crate::contents::checked::Summaries;
 use crate::contents::segment::{INDEX_ENTRIES_MAX, Segment, TIME_ENTRIES_MAX};
 use crate::files::active_segment::ActiveSegment;
-use crate::files::steps::remove_segment;
+use crate::files::steps::{now_ms, remove_segment};
 use crate::lane::shared::state::LogLane;
 use crate::metrics::Metrics;
 use crate::values::config::LogConfig;
 use crate::values::error::fences;
 use crate::values::target::target;
-use kraftlog_io::IoError;
+use kraftlog_io::{IoError, Rt};
 
 /// True if these batches begin a new segment. `waiting` bytes are written to the segment before them.
 ///
 /// A segment is full when it would exceed its size or age, when an index is full, or when an offset would not fit the
 /// index.
-pub(crate) fn must_roll(segment: &Segment, waiting: u64, next: &Summaries, config: &LogConfig) -> bool {
+pub(crate) fn must_roll(
+    segment: &Segment,
+    waiting: u64,
+    next: &Summaries,
+    config: &LogConfig,
+    rt: &dyn Rt,
+) -> bool {
     let size = segment.bytes + waiting;
     if size == 0 {
         return false;
     }
     let bytes: usize = next.iter().map(|batch| batch.header.size()).sum();
-    let age =
-        segment.first_timestamp.map_or(0, |begun| next.first().header.max_timestamp.saturating_sub(begun));
+    let is_old = |begun| is_too_old(begun, next.first().header.max_timestamp, config.segment_ms, rt);
     size + bytes as u64 > config.segment_bytes_max
-        || age > config.segment_ms
+        || segment.first_timestamp.is_some_and(is_old)
         || segment.index_len() >= INDEX_ENTRIES_MAX
         || segment.indexer.time_entries() >= TIME_ENTRIES_MAX
         || next.last().header.last_offset() - segment.base.0 > i64::from(i32::MAX)
+}
+
+/// As in Kafka, the times of the batches decide. If they have gone back by more than the limit, one of them is from a wrong
+/// clock. Then the segment ends as soon as its begin is that far from this node's clock, in either direction.
+fn is_too_old(begun_ms: i64, next_ms: i64, limit_ms: i64, rt: &dyn Rt) -> bool {
+    let is_far = |time_ms: i64| time_ms.abs_diff(begun_ms) > limit_ms.unsigned_abs();
+    is_far(next_ms) && (next_ms > begun_ms || is_far(now_ms(rt)))
 }
 
 impl LogLane {
