@@ -114,12 +114,8 @@ struct Progress {
     new_since: Option<u64>,
     /// The directory that fetches for this voter. `None` after a whole check without a fetch.
     directory_id: Option<Uuid>,
-    /// It is to become a voter, after a new fetch at this offset.
-    awaited_end: Option<Offset>,
     has_fetched_since_check: bool,
     has_fetched_since_announcement: bool,
-    /// It was awaited at the last check already.
-    is_overdue: bool,
     /// The snapshot that the leader checks before this replica gets its first part.
     suspect_snapshot: Option<SnapshotId>,
 }
@@ -130,8 +126,9 @@ impl Report {
         Some([self, before].into_iter().find(|fetch| self.end >= fetch.leader_end)?.at?.wall_ms)
     }
 
-    fn has_caught_up(self, end: Offset) -> bool {
-        self.end >= end && self.can_vote
+    /// When this fetch came, if that was at `since` or later, and its replica can vote.
+    fn vote_shown_since(self, since: Duration) -> Option<Moment> {
+        self.at.filter(|at| self.can_vote && at.monotonic >= since)
     }
 }
 
@@ -190,14 +187,14 @@ impl Replicas {
         self.count(others, confirms) >= one_of_each_majority(voters.len())
     }
 
-    /// Notes a fetch. True if it was [awaited](Replicas::await_fetch).
+    /// Notes a fetch.
     ///
     /// The last fetch counts, not the highest one: in a static quorum, a voter can come back with an empty disk.
-    pub(crate) fn note(&mut self, voters: &[ReplicaKey], replica: ReplicaKey, report: Report) -> bool {
+    pub(crate) fn note(&mut self, voters: &[ReplicaKey], replica: ReplicaKey, report: Report) {
         let voter = voter_of(voters, replica);
         let has_space = self.fetched.len() < REPLICAS_MAX || self.fetched.contains_key(&replica);
         let Some(key) = voter.or(has_space.then_some(replica)).filter(|key| key.id.0 >= 0) else {
-            return false;
+            return;
         };
 
         self.fetches += 1;
@@ -222,7 +219,6 @@ impl Replicas {
         progress.is_new &= !report.can_vote;
         progress.has_fetched_since_check = true;
         progress.has_fetched_since_announcement = true;
-        progress.awaited_end.take_if(|end| report.has_caught_up(*end)).is_some()
     }
 
     /// Notes a fetch of an older epoch, such as a probe. It shows only that a known replica is alive, and whether
@@ -356,21 +352,13 @@ impl Replicas {
         }
     }
 
-    /// From now on, a replica that is known is awaited, until it fetches at `end` or later, and is no new voter. The second check
-    /// ends the wait.
-    pub(crate) fn await_fetch(&mut self, replica: ReplicaKey, end: Offset) {
-        self.fetched
-            .entry(replica)
-            .and_modify(|progress| (progress.awaited_end, progress.is_overdue) = (Some(end), false));
-    }
-
-    pub(crate) fn is_awaited(&self, replica: ReplicaKey) -> bool {
-        self.fetched.get(&replica).is_some_and(|progress| progress.awaited_end.is_some())
-    }
-
-    /// True if the last fetch of this replica shows that it has the records below `end`, and is no new voter.
-    pub(crate) fn has_caught_up(&self, replica: ReplicaKey, end: Offset) -> bool {
-        self.fetched.get(&replica).is_some_and(|progress| progress.last.has_caught_up(end))
+    /// True if this replica is no new voter, and has had all records at the monotonic time `since` or later.
+    pub(crate) fn has_caught_up(&self, replica: ReplicaKey, since: Duration) -> bool {
+        let caught_up_at = |progress: &Progress| {
+            let at = progress.last.vote_shown_since(since)?;
+            at.monotonic.checked_sub(Duration::from_millis(at.wall_ms.abs_diff(progress.caught_up_ms?)))
+        };
+        self.fetched.get(&replica).and_then(caught_up_at) >= Some(since)
     }
 
     /// Notes which snapshot must be checked if this replica begins it, and returns the note before.
@@ -383,14 +371,9 @@ impl Replicas {
         std::mem::replace(&mut progress.suspect_snapshot, id)
     }
 
-    /// True if a majority of these voters could elect the next leader.
-    pub(crate) fn can_elect(&self, voters: &[ReplicaKey]) -> bool {
-        self.has_majority(voters, |progress| progress.last.can_vote)
-    }
-
-    /// As [`can_elect`](Replicas::can_elect), without the voters that are still [awaited](Replicas::await_fetch).
-    pub(crate) fn can_elect_now(&self, voters: &[ReplicaKey]) -> bool {
-        self.has_majority(voters, |progress| progress.last.can_vote && progress.awaited_end.is_none())
+    /// True if a majority of these voters could elect the next leader, by their fetches from the monotonic time `since` on.
+    pub(crate) fn can_elect(&self, voters: &[ReplicaKey], since: Duration) -> bool {
+        self.has_majority(voters, |progress| progress.last.vote_shown_since(since).is_some())
     }
 
     /// A better successor has a higher rank: it is neither silent nor new, it has the longer log, or it was
@@ -413,15 +396,12 @@ impl Replicas {
     }
 
     /// Forgets the observers that have not fetched since the last call. Of such a voter, only its end stays known.
-    pub(crate) fn begin_check(&mut self, voters: &[ReplicaKey]) {
+    pub(crate) fn forget_silent(&mut self, voters: &[ReplicaKey]) {
         self.fetched.retain(|key, progress| {
             let has_fetched = std::mem::take(&mut progress.has_fetched_since_check);
             if !has_fetched {
                 (progress.directory_id, progress.new_since, progress.last.can_vote) = (None, None, false);
             }
-
-            progress.awaited_end.take_if(|_| progress.is_overdue);
-            progress.is_overdue = progress.awaited_end.is_some();
             has_fetched || voters.contains(key)
         });
     }

@@ -107,21 +107,16 @@ impl MetadataLog {
         self.shared().contents.change_quietly(|contents| contents.with_replicas(epoch, step))
     }
 
-    /// Calls [`Replicas::begin_check`], and wakes a change of the voters that waits for a silent node.
-    pub(crate) fn forget_silent_replicas(&self, epoch: Epoch) {
-        self.shared().contents.change(|contents| contents.with_replicas(epoch, Replicas::begin_check));
-    }
-
     /// In one step: compares the log of a replica with this one, calls `note`, and commits what a majority
     /// now has. Returns true if that log is a prefix of this one.
     ///
-    /// `note` gets that result, and the end of what the replica may read. It returns true if a task waits for this fetch.
+    /// `note` gets that result, and the end of what the replica may read.
     pub(crate) fn count_fetch<E>(
         &self,
         epoch: Epoch,
         replica: ReplicaKey,
         position: Option<EpochEnd>,
-        note: impl FnOnce(&mut Replicas, &[ReplicaKey], bool, Offset) -> Result<bool, E>,
+        note: impl FnOnce(&mut Replicas, &[ReplicaKey], bool, Offset) -> Result<(), E>,
     ) -> Result<bool, E> {
         let contents = &self.shared().contents;
         let (is_prefix, is_news) = contents.change_quietly(|contents| {
@@ -139,8 +134,8 @@ impl MetadataLog {
                 contents.commit_by_majority();
                 self.shared().record_commits(contents);
             }
-            let was_awaited = noted.transpose()? == Some(true);
-            Ok((is_prefix, was_awaited || contents.ends().high_watermark > before))
+            noted.transpose()?;
+            Ok((is_prefix, contents.ends().high_watermark > before))
         })?;
 
         if is_news {

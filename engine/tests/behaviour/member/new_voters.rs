@@ -150,14 +150,16 @@ on_every_backend! {
             let end = one.ends().end;
             fetch_up_to(&one, &two, Offset::ZERO).await;
 
-            let mut added = pin!(leadership.add_voter(two.key(), two.endpoints()));
-            assert!(added.as_mut().now_or_never().is_none());
+            let add = || leadership.add_voter(two.key(), two.endpoints());
             leadership.append([topic("a")]).unwrap().committed().await.unwrap();
             fetch_up_to(&one, &two, end).await;
-            assert!(added.as_mut().now_or_never().is_none());
+            assert!(matches!(retry(add().await), QuorumError::NotFetching { .. }));
 
+            // A call that comes a moment too early succeeds.
+            let mut added = pin!(add());
+            assert!(added.as_mut().now_or_never().is_none());
             catch_up(&one, &two).await;
-            assert!(added.now_or_never().unwrap().is_ok());
+            assert!(added.await.is_ok());
         });
     }
 
@@ -294,10 +296,11 @@ on_every_backend! {
             assert!(added.as_mut().now_or_never().is_none());
 
             check_twice(&leadership, &one, &two).await;
-            assert!(matches!(retry(added.now_or_never().unwrap()), QuorumError::NotFetching { .. }));
+            assert!(matches!(retry(added.await), QuorumError::NotFetching { .. }));
 
             // As the refusal has advised.
-            assert!(join(add(), catch_up(&one, &two)).await.0.is_ok());
+            catch_up(&one, &two).await;
+            assert!(add().await.is_ok());
         });
     }
 
@@ -310,11 +313,11 @@ on_every_backend! {
 
             introduce(&late, &one, &two).await;
             fetch_up_to(&one, &late, end).await;
-            assert!(matches!(retry(leadership.remove_voter(two.id()).now_or_never().unwrap()), QuorumError::TooFewLeft { .. }));
+            assert!(matches!(retry(leadership.remove_voter(two.id()).await), QuorumError::TooFewLeft { .. }));
 
             catch_up(&one, &late).await;
-            let (removed, ()) = join(leadership.remove_voter(two.id()), check_twice(&leadership, &one, &two)).await;
-            assert!(matches!(retry(removed), QuorumError::TooFewLeft { .. }));
+            check_twice(&leadership, &one, &two).await;
+            assert!(matches!(retry(leadership.remove_voter(two.id()).await), QuorumError::TooFewLeft { .. }));
 
             catch_up(&one, &late).await;
             let _ = remove(&leadership, &two, &one, &[&late]).await;

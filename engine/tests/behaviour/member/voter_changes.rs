@@ -1,12 +1,16 @@
 //! Who counts before, during, and after a change of the voters.
 
 use super::nodes::*;
+use crate::support::Place;
 use futures_util::FutureExt;
-use futures_util::future::join;
+use futures_util::future::{Either, join, select};
 use kraftlog::Endpoint;
 use kraftlog::codecs::metadata::{RegisterBrokerRecord, RegisterControllerRecord};
+use kraftlog::io::sim::Latency;
 use kraftlog::prelude::*;
 use kraftlog::quorum::{QuorumError, Refusal};
+use std::pin::pin;
+use std::time::Duration;
 
 on_every_backend! {
     fn an_added_voter_counts_from_its_append_on(place: &Place) {
@@ -110,7 +114,8 @@ on_every_backend! {
         place.run(async {
             let leadership = lead(&one, &[&two]).await;
             let mut follower = two.follower();
-            let (added, answer) = join(leadership.add_voter(two.key(), two.endpoints()), ask(&one, &follower, 1)).await;
+            let answer = ask(&one, &follower, 1).await;
+            let added = leadership.add_voter(two.key(), two.endpoints()).await;
             assert!(added.is_ok() && follower.apply(answer).await.unwrap());
 
             drop(leadership);
@@ -126,8 +131,8 @@ on_every_backend! {
             let add = |node: &Member| leadership.add_voter(node.key(), one.voters().remove(0).endpoints);
             assert!(matches!(refusal(add(&broker).now_or_never().unwrap()), QuorumError::NoDirectory { .. }));
 
-            let checks = async { leadership.check_quorum().and(leadership.check_quorum()).unwrap() };
-            assert!(matches!(refusal(join(add(&stopped), checks).await.0), QuorumError::NotFetching { .. }));
+            leadership.check_quorum().and(leadership.check_quorum()).unwrap();
+            assert!(matches!(refusal(add(&stopped).await), QuorumError::NotFetching { .. }));
         });
     }
 
@@ -189,4 +194,43 @@ on_every_backend! {
         let leadership = place.run(lead(&one, &[&two]));
         assert!(matches!(refusal(place.run(leadership.remove_voter(NodeId(2)))), QuorumError::StaticQuorum));
     }
+}
+
+/// An observer of Kafka sends no fetch while its AddRaftVoter is open, and gives that up after two seconds.
+#[test]
+fn a_node_that_does_not_fetch_during_the_call_gets_its_answer_in_time() {
+    let place = &Place::simulated(1, Latency::None);
+    let (one, two) = (dynamic(place, 1, 1), dynamic(place, 2, 0));
+    let sleep = |ms| place.rt.sleep(Duration::from_millis(ms));
+    place.run(async {
+        let leadership = lead(&one, &[]).await;
+        let add = async || match select(pin!(leadership.add_voter(two.key(), two.endpoints())), sleep(1000))
+            .await
+        {
+            Either::Left((added, _)) => added,
+            Either::Right(_) => panic!("the leader waits for a fetch"),
+        };
+
+        fetch_up_to(&one, &two, Offset::ZERO).await;
+        assert!(matches!(retry(add().await), QuorumError::NotFetching { .. }));
+
+        // Its last fetch is too old.
+        catch_up(&one, &two).await;
+        sleep(3100).await;
+        assert!(matches!(retry(add().await), QuorumError::NotFetching { .. }));
+
+        // It still fetches, but has stored nothing for too long.
+        leadership.append([topic("a")]).unwrap().committed().await.unwrap();
+        for _ in 0..2 {
+            let _ = ask(&one, &two.follower(), 1).await;
+        }
+        assert!(matches!(retry(add().await), QuorumError::NotFetching { .. }));
+
+        // Under load, there is always a newer commit.
+        catch_up(&one, &two).await;
+        leadership.append([topic("b")]).unwrap().committed().await.unwrap();
+        sleep(600).await;
+        let added = add().await.unwrap();
+        while_fetching(&one, &[&two], added.committed()).await.unwrap();
+    });
 }

@@ -206,7 +206,7 @@ impl Leadership {
     /// # Errors
     /// The leadership is over.
     pub fn check_quorum(&self) -> Result<(), EngineError> {
-        self.term().log.forget_silent_replicas(self.epoch());
+        self.term().with_replicas(Replicas::forget_silent)?;
         self.find_stall()?.map_or(Ok(()), |reason| Err(self.step_down(reason)))
     }
 

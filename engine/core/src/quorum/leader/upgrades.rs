@@ -12,7 +12,6 @@ use crate::quorum::error::QuorumError;
 use crate::values::election::ReplicaKey;
 use crate::values::ids::{Offset, Voter};
 use crate::values::outcome::control::KRAFT_VERSION_MAX;
-use futures_util::future::try_join_all;
 use kraftlog_codecs::control::{ControlRecord, KRaftVersion};
 use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion};
 
@@ -23,7 +22,7 @@ impl Leadership {
     /// [change its voters](Leadership::add_voter). **There is no way back.** In a dynamic quorum, the call
     /// changes nothing.
     ///
-    /// It first waits for a new fetch of **each** voter, to learn its directory id. The leader stores its
+    /// **Each** voter must have caught up, as for `add_voter`; its fetches name its directory. The leader stores its
     /// own listeners, and for the others the addresses in its configuration. **Each node must be able to use
     /// these**; [`update_voter`](Leadership::update_voter) corrects one. After the commit, replace the static
     /// voters by bootstrap servers in the configuration of each node.
@@ -35,21 +34,12 @@ impl Leadership {
     /// # Cancel safety
     /// Dropping the future changes nothing.
     pub async fn upgrade_kraft_version(&self) -> Result<Commit, EngineError> {
-        if let Some(commit) = self.with_draft(|draft| Ok(self.earlier_upgrade(draft))).await? {
-            return Ok(commit);
-        }
-
-        let heard =
-            try_join_all(self.member().other_voters().into_iter().map(|voter| self.wait_for_fetch(voter)))
-                .await;
-
-        self.with_draft(|draft| {
-            // Another call may have been faster.
+        self.change_voters(|draft| {
             if let Some(commit) = self.earlier_upgrade(draft) {
                 return Ok(commit);
             }
             check_support(draft.image(), self.member().id(), Feature::KRaftVersion.name(), DYNAMIC)?;
-            heard?;
+            self.member().other_voters().into_iter().try_for_each(|voter| self.check_caught_up(voter))?;
 
             let voters = self.member().voters().into_iter().map(|voter| self.dynamic_entry(voter));
             let voters = voters.collect::<Result<_, _>>()?;

@@ -3,25 +3,32 @@
 //! A change adds or removes one voter, so that each majority of the old set has a voter in common with each majority of the new one. That
 //! holds only between two sets that follow each other. So a change is refused until the commit of the one before, and until a commit in this epoch,
 //! which the activation has had.
+//!
+//! The fetches of the last check period show whether the new voters can commit. No change waits for a new fetch: a Kafka node sends none
+//! while it asks to be added.
 
 use super::draft::Draft;
 use super::leadership::{Commit, Leadership};
 use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
 use crate::values::election::ReplicaKey;
-use crate::values::ids::{Endpoint, NodeId, Offset, Voter, VoterSet};
+use crate::values::error::ErrorKind;
+use crate::values::ids::{Endpoint, NodeId, Voter, VoterSet};
 use crate::values::outcome::control::KRAFT_VERSION_MAX;
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::uuid::Uuid;
+use std::time::Duration;
 
 impl Leadership {
     /// Makes a controller that follows this leader a voter. It takes the [`key`](crate::quorum::Member::key) and the
     /// [`endpoints`](crate::quorum::Member::endpoints) of that node. A broker is refused, because it does not vote. **Never add a Kafka broker**: it is
     /// recognized only after it has registered.
     ///
-    /// The added voter counts in each majority, also for this change. So the call first waits for a new fetch in which the node has all records that
-    /// were committed at the call. The second [`check_quorum`](Leadership::check_quorum) ends that wait,
-    /// by default within six seconds.
+    /// The added voter counts in each majority, also for this change. So it must have been [caught up](crate::quorum::Replica::last_caught_up_ms)
+    /// within the last check period, by default three seconds. A node that is nearly ready gets half a second more.
+    ///
+    /// A Kafka controller with `controller.quorum.auto.join.enable` does not fetch until its AddRaftVoter is answered, and the commit may need that
+    /// fetch. So **answer it before the commit**, unless the request has `AckWhenCommitted`.
     ///
     /// # Errors
     /// `Retry` until the last change is committed, and if the node has not caught up or has no
@@ -40,20 +47,18 @@ impl Leadership {
             kraft_version_max: KRAFT_VERSION_MAX,
             ..Voter::default()
         };
-        self.with_draft(|draft| self.check_new(&self.changeable_voters(draft)?, &new)).await?;
+        self.change_voters(|draft| {
+            let mut voters = self.changeable_voters(draft)?;
+            self.check_new(&voters, &new)?;
+            self.check_caught_up(key)?;
 
-        self.wait_for_fetch(key).await?;
-
-        self.with_draft(|draft| {
             // A Kafka broker fetches as a controller does.
             let image = draft.image();
             if image.brokers().get(&id.0).is_some() && image.controllers().get(&id.0).is_none() {
                 return Err(QuorumError::IsBroker { node: id }.into());
             }
 
-            let mut voters = self.changeable_voters(draft)?;
-            self.check_new(&voters, &new)?;
-            voters.push(new);
+            voters.push(new.clone());
             self.append_voters(draft, None, voters)
         })
         .await
@@ -80,9 +85,7 @@ impl Leadership {
 
     /// Removes a voter. It does not count any more, not even for this change. It can still follow.
     ///
-    /// The call first waits for new fetches of a majority of the remaining voters. If they are silent, the second
-    /// [`check_quorum`](Leadership::check_quorum) ends that wait,
-    /// by default within six seconds.
+    /// A majority of the remaining voters must have fetched within the last check period, by default three seconds. If not, they get half a second more.
     ///
     /// # Errors
     /// `Retry` until the last change is committed, and if too few of the remaining voters follow this leader. The quorum is static, or the node
@@ -91,13 +94,17 @@ impl Leadership {
     /// # Cancel safety
     /// Dropping the future changes nothing.
     pub async fn remove_voter(&self, node: NodeId) -> Result<Commit, EngineError> {
-        let left = self.with_draft(|draft| self.remove(&mut self.changeable_voters(draft)?, node)).await?;
-        self.wait_for_majority(&left).await?;
-
-        self.with_draft(|draft| {
+        self.change_voters(|draft| {
             let mut voters = self.changeable_voters(draft)?;
-            let left = self.remove(&mut voters, node)?;
-            if !self.term().with_replicas(|replicas, _| replicas.can_elect_now(&left))? {
+            // If it were one of two voters, and stopped before the other had this record, neither could ever be elected.
+            if node == self.member().id() {
+                return Err(QuorumError::RemovesLeader { node }.into());
+            }
+            let at = voters.iter().position(|voter| voter.id == node.0);
+            voters.remove(at.ok_or(QuorumError::UnknownVoter { node })?);
+
+            let (left, since) = (Vec::from_iter(voters.iter().map(ReplicaKey::from)), self.period_start());
+            if !self.term().with_replicas(|replicas, _| replicas.can_elect(&left, since))? {
                 return Err(QuorumError::TooFewLeft { node }.into());
             }
             self.append_voters(draft, None, voters)
@@ -105,30 +112,22 @@ impl Leadership {
         .await
     }
 
-    /// Returns the keys of the remaining voters.
-    fn remove(&self, voters: &mut Vec<Voter>, node: NodeId) -> Result<Vec<ReplicaKey>, EngineError> {
-        // If it were one of two voters, and stopped before the other had this record, neither could ever be elected.
-        if node == self.member().id() {
-            return Err(QuorumError::RemovesLeader { node }.into());
+    /// A change that comes too early is tried once more, after the time in which each sound replica fetches.
+    pub(super) async fn change_voters(
+        &self,
+        change: impl Fn(&mut Draft) -> Result<Commit, EngineError>,
+    ) -> Result<Commit, EngineError> {
+        match self.with_draft(&change).await {
+            Err(error) if error.kind() == ErrorKind::Retry => {}
+            done => return done,
         }
-
-        let at =
-            voters.iter().position(|voter| voter.id == node.0).ok_or(QuorumError::UnknownVoter { node })?;
-        voters.remove(at);
-        Ok(voters.iter().map(ReplicaKey::from).collect())
+        self.term().log.rt().sleep(self.member().inner.timers.fetch_wait()).await;
+        self.with_draft(&change).await
     }
 
-    /// Waits until a majority of these voters has fetched again, or cannot be expected to.
-    async fn wait_for_majority(&self, voters: &[ReplicaKey]) -> Result<(), EngineError> {
-        self.term().with_replicas(|replicas, _| {
-            voters.iter().for_each(|voter| replicas.await_fetch(*voter, Offset::ZERO))
-        })?;
-
-        let is_decided = || {
-            self.term()
-                .with_replicas(|replicas, _| replicas.can_elect_now(voters) || !replicas.can_elect(voters))
-        };
-        self.term().wait(|_| is_decided().unwrap_or(true)).await
+    /// The monotonic time one check period ago.
+    fn period_start(&self) -> Duration {
+        self.term().log.rt().monotonic().saturating_sub(self.member().inner.timers.check_period())
     }
 
     fn check_new(&self, voters: &[Voter], new: &Voter) -> Result<(), EngineError> {
@@ -142,16 +141,10 @@ impl Leadership {
         Ok(self.member().check_endpoints(node, &new.endpoints)?)
     }
 
-    /// Fails unless a new fetch shows that this node can be a voter.
-    pub(super) async fn wait_for_fetch(&self, key: ReplicaKey) -> Result<(), EngineError> {
-        let end = self.term().log.high_watermark();
-        self.term().with_replicas(|replicas, _| replicas.await_fetch(key, end))?;
-
-        let is_awaited = || self.term().with_replicas(|replicas, _| replicas.is_awaited(key));
-        self.term().wait(|_| !is_awaited().unwrap_or(false)).await?;
-
-        // A check may have ended the wait.
-        if !self.term().with_replicas(|replicas, _| replicas.has_caught_up(key, end))? {
+    /// Fails unless its recent fetches show that this node can be a voter.
+    pub(super) fn check_caught_up(&self, key: ReplicaKey) -> Result<(), EngineError> {
+        let since = self.period_start();
+        if !self.term().with_replicas(|replicas, _| replicas.has_caught_up(key, since))? {
             return Err(QuorumError::NotFetching { node: key.id }.into());
         }
         if !self.term().with_replicas(|replicas, _| replicas.names_cluster(key))? {

@@ -1,6 +1,7 @@
 //! The timers of a leader, its activation, and its hand-over.
 
 use super::context::{Calls, Context, first_of};
+use crate::contents::replicas::Replicas;
 use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
 use crate::quorum::leader::leadership::Leadership;
@@ -84,7 +85,6 @@ async fn append_no_ops(context: &Context<impl Calls>, leadership: &Leadership) -
     }
 }
 
-/// It never returns.
 async fn keep_followers(context: &Context<impl Calls>, leadership: &Leadership) -> EngineError {
     let interval = context.timers.check_period() / STEPS_PER_PERIOD;
     loop {
@@ -99,7 +99,9 @@ async fn keep_followers(context: &Context<impl Calls>, leadership: &Leadership) 
         if was_handing_over {
             let _ = leadership.resign();
         }
-        context.member.log().forget_silent_replicas(leadership.epoch());
+        if let Err(ended) = leadership.term().with_replicas(Replicas::forget_silent) {
+            return ended;
+        }
     }
 }
 

@@ -78,12 +78,13 @@ fn a_static_quorum_is_upgraded_once_grows_and_starts_again_with_either_configura
 }
 
 #[test]
-fn the_upgrade_waits_for_each_voter() {
+fn the_upgrade_needs_recent_fetches_of_each_voter() {
     let quorum = Running::new(1, 3);
     quorum.run(async {
         let (leader, leadership) = quorum.settled().await;
         let silent = (leader + 1) % 3;
         quorum.cut_off.set(Some(silent));
+        quorum.sleep(3000).await;
 
         let refusal = retry(leadership.upgrade_kraft_version().await);
         assert!(
@@ -94,6 +95,7 @@ fn the_upgrade_waits_for_each_voter() {
         quorum.cut_off.set(None);
         quorum.delay(silent, Delay { name: ".log", sync_ms: 10_000 });
         quorum.commit_within(1).await;
+        quorum.sleep(5000).await;
         assert!(matches!(retry(leadership.upgrade_kraft_version().await), QuorumError::NotFetching { .. }));
 
         quorum.delay(silent, Delay::default());
