@@ -7,7 +7,7 @@ use std::num::NonZeroU32;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// An example of a voter in a static quorum of Kafka's controllers, in plain text. It is no controller: as a leader it serves
+/// An example of a voter in a quorum of Kafka's controllers, in plain text. It is no controller: as a leader it serves
 /// no broker and no client. It may append topics, and then hands over. Use it only in a cluster for tests.
 #[derive(clap::Parser)]
 pub(crate) struct Options {
@@ -30,6 +30,7 @@ pub(crate) struct Options {
 pub(crate) struct Config {
     pub(crate) options: Options,
     pub(crate) node: NodeConfig,
+    pub(crate) listener_name: String,
     pub(crate) listen_address: String,
     pub(crate) timers: Timers,
     pub(crate) idle_timeout: Duration,
@@ -41,10 +42,6 @@ impl Config {
         let settings = Settings::read(&options.properties)?;
         let node = NodeConfig::from_settings(&settings)?;
         ensure!(!node.has_role(ProcessRole::Broker), "this voter is no broker; set process.roles=controller");
-        ensure!(
-            node.static_voters().iter().any(|voter| voter.id == node.node_id()),
-            "a dynamic quorum is not supported; list this node and the others in controller.quorum.voters"
-        );
 
         // As in Kafka, the voters use the first controller listener. Without an entry in the map, a name can be its protocol.
         let name = node.controller_listener_names()[0].to_uppercase();
@@ -60,6 +57,7 @@ impl Config {
             timers: node.timers()?,
             node,
             listen_address: address.trim_start_matches('/').to_owned(),
+            listener_name: name,
             idle_timeout: Duration::from_millis(number(&settings, "connections.max.idle.ms", 600_000)?),
             connections_max: number(&settings, "max.connections", 256)?.try_into()?,
         })

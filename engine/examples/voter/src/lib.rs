@@ -1,4 +1,4 @@
-//! A voter for a static quorum of Kafka's controllers: its start and its stop.
+//! A voter for a quorum of Kafka's controllers: its start and its stop.
 //!
 //! This crate has the network and the translation of messages. The timers of Raft and each rule of safety
 //! are in `kraftlog::quorum`.
@@ -14,7 +14,7 @@ mod rpc;
 mod server;
 mod work;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
 use clap::Parser;
 use config::{Config, Options};
 use kraftlog::io::{BackendChoice, BackendReport, LocalExecutor};
@@ -79,14 +79,10 @@ async fn take_part(member: &Member, peers: &Peers) -> Result<()> {
         signal_hook::flag::register(signal, has_signal.clone())?;
     }
 
-    let is_static = || member.kraft_version() == 0;
     let stop = async {
-        while is_static() && !has_signal.load(Ordering::Relaxed) {
+        while !has_signal.load(Ordering::Relaxed) {
             sleep(POLL_PAUSE).await;
         }
     };
-    member.run(|to, request| rpc::send(peers, to, request), sleep, stop).await?;
-
-    ensure!(is_static(), "the log belongs to a dynamic quorum; start a Kafka controller on it instead");
-    Ok(())
+    Ok(member.run(|to, request| rpc::send(peers, to, request), sleep, stop).await?)
 }

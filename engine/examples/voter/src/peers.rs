@@ -20,6 +20,8 @@ const RESPONSE_BYTES_MAX: u32 = 9 << 20;
 
 pub(crate) struct Peers {
     pub(crate) timers: Timers,
+    /// A response names the leader by its address for this listener.
+    pub(crate) listener_name: String,
     client_id: StrBytes,
     idle: RefCell<HashMap<Peer, Connection>>,
 }
@@ -27,7 +29,12 @@ pub(crate) struct Peers {
 impl Peers {
     pub(crate) fn new(config: &Config) -> Peers {
         let client_id = format!("raft-client-{}", config.node.node_id()).into();
-        Peers { timers: config.timers, client_id, idle: RefCell::default() }
+        Peers {
+            timers: config.timers,
+            listener_name: config.listener_name.clone(),
+            client_id,
+            idle: RefCell::default(),
+        }
     }
 
     /// The loop of the member limits the time.

@@ -1,6 +1,6 @@
 //! ApiVersions, which Kafka sends first on each connection.
 
-use super::{begin_epoch, describe_cluster, describe_quorum, end_epoch, fetch, fetch_snapshot, vote};
+use super::{begin_epoch, describe_cluster, describe_quorum, end_epoch, fetch, fetch_snapshot, vote, voters};
 use crate::frame;
 use anyhow::Result;
 use kafka_protocol::ResponseError;
@@ -25,6 +25,8 @@ fn offer(key: ApiKey) -> Option<ApiVersion> {
         ApiKey::FetchSnapshot => (fetch_snapshot::VERSION, fetch_snapshot::VERSION),
         ApiKey::DescribeCluster => (describe_cluster::VERSION, describe_cluster::VERSION),
         ApiKey::DescribeQuorum => (describe_quorum::VERSION, describe_quorum::VERSION),
+        ApiKey::AddRaftVoter => (0, voters::ADD_VERSION_MAX),
+        ApiKey::RemoveRaftVoter => (voters::REMOVE_VERSION, voters::REMOVE_VERSION),
         // A follower would repeat this request in the place of its fetches.
         ApiKey::UpdateRaftVoter => return None,
         // A broker looks for the next controller when its request ends the connection, but not if it cannot send the request.

@@ -14,15 +14,15 @@ const CONTROLLERS: i8 = 2;
 pub(super) async fn respond(member: &Member, message: Request) -> Result<Response> {
     ensure!(message.endpoint_type == CONTROLLERS, ResponseError::MismatchedEndpointType);
 
-    let controllers = member.config().static_voters().iter().map(|voter| {
+    let controllers = fields::addresses(member).map(|(id, address)| {
         DescribeClusterBroker::default()
-            .with_broker_id(voter.id.0.into())
-            .with_host(voter.host.clone().into())
-            .with_port(voter.port.into())
+            .with_broker_id(id)
+            .with_host(address.host.into())
+            .with_port(address.port.into())
     });
     Ok(Response::default()
         .with_endpoint_type(CONTROLLERS)
         .with_cluster_id(member.cluster_id().get().unwrap_or_default().to_string().into())
-        .with_controller_id(fields::id_of(fields::named_leader(member, member.election().leader)))
+        .with_controller_id(fields::id_of(fields::named_leader(member, member.election().leader).as_ref()))
         .with_brokers(controllers.collect()))
 }

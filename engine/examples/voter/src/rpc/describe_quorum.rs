@@ -33,11 +33,13 @@ pub(super) async fn respond(member: &Member, message: Request) -> Result<Respons
 
     let voters = member.voters();
     let states = voters.iter().map(|voter| {
-        match replicas.iter().find(|replica| replica.is_voter && replica.key.id.0 == voter.id) {
+        let silent = ReplicaState::default().with_replica_id(voter.id.into()).with_log_end_offset(UNKNOWN);
+        let state = match replicas.iter().find(|replica| replica.is_voter && replica.key.id.0 == voter.id) {
             Some(replica) => state(replica),
             None if voter.id == member.id().0 => own.clone(),
-            None => ReplicaState::default().with_replica_id(voter.id.into()).with_log_end_offset(UNKNOWN),
-        }
+            None => silent,
+        };
+        state.with_replica_directory_id(fields::directory_id(voter.into()))
     });
     let partition = PartitionData::default()
         .with_leader_id(member.id().0.into())

@@ -8,16 +8,17 @@ use anyhow::Result;
 use kafka_protocol::messages::fetch_request::{self as asked, FetchRequest as Request};
 use kafka_protocol::messages::fetch_response::{self as told, FetchResponse as Response};
 use kraftlog::quorum::{FetchReply, FetchRequest, Member, Peer, Wanted};
-use kraftlog::{Epoch, FetchAnswer, Offset, SnapshotId};
+use kraftlog::{Endpoint, Epoch, FetchAnswer, NodeId, Offset, SnapshotId};
 use std::time::Duration;
 
 pub(super) const VERSION: i16 = 18;
 
-pub(super) async fn ask(peers: &Peers, to: &Peer, request: FetchRequest) -> Result<Fetched> {
+/// Also returns the address of the leader, if the response has one.
+pub(super) async fn ask(peers: &Peers, to: &Peer, request: FetchRequest) -> Result<(Fetched, Vec<Endpoint>)> {
     let (position, high_watermark) = match request.wanted {
         Wanted::Records { position, high_watermark } => (position, high_watermark),
         Wanted::Snapshot { id, position } => {
-            return fetch_snapshot::ask(peers, to, request, id, position).await;
+            return Ok((fetch_snapshot::ask(peers, to, request, id, position).await?, Vec::new()));
         }
     };
 
@@ -34,7 +35,13 @@ pub(super) async fn ask(peers: &Peers, to: &Peer, request: FetchRequest) -> Resu
         .with_max_bytes(request.bytes_max.try_into()?);
 
     let response = peers.call(to, message, VERSION).await?;
-    response.answer(request, to, |told| Ok(FetchReply::Log(reply_in(told))))
+    let answer = response.answer(request, to, |told| Ok(FetchReply::Log(reply_in(told))))?;
+
+    let of_leader = response.node_endpoints.iter().filter(|one| Some(NodeId(one.node_id.0)) == answer.leader);
+    let endpoints =
+        of_leader.map(|one| Ok(fields::endpoint(&peers.listener_name, &one.host, one.port.try_into()?)));
+    let endpoints = endpoints.collect::<Result<_>>()?;
+    Ok((answer, endpoints))
 }
 
 pub(super) async fn respond(member: &Member, message: Request) -> Result<Response> {

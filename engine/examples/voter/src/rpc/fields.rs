@@ -2,9 +2,8 @@
 
 use kafka_protocol::messages::BrokerId;
 use kafka_protocol::protocol::StrBytes;
-use kraftlog::node::StaticVoter;
 use kraftlog::quorum::{Answer, Cluster, FetchReply, FetchRequest, Member};
-use kraftlog::{Epoch, EpochEnd, NodeId, Offset, ReplicaKey};
+use kraftlog::{Endpoint, Epoch, EpochEnd, NodeId, Offset, ReplicaKey};
 use std::time::Duration;
 use uuid::Uuid;
 
@@ -26,13 +25,24 @@ pub(super) fn directory_id(key: ReplicaKey) -> Uuid {
     Uuid::from_bytes(key.directory_id.0)
 }
 
-/// A Kafka node ends if it hears of a leader without an address. So only one of the configured voters is named.
-pub(super) fn named_leader(member: &Member, leader: Option<NodeId>) -> Option<&StaticVoter> {
-    member.config().static_voters().iter().find(|voter| Some(voter.id) == leader)
+pub(super) fn endpoint(name: &str, host: &str, port: u16) -> Endpoint {
+    Endpoint { name: name.to_owned(), host: host.to_owned(), port, ..Endpoint::default() }
 }
 
-pub(super) fn id_of(leader: Option<&StaticVoter>) -> BrokerId {
-    BrokerId(leader.map_or(-1, |leader| leader.id.0))
+/// The voters, each with its address for the first controller listener.
+pub(super) fn addresses(member: &Member) -> impl Iterator<Item = (BrokerId, Endpoint)> {
+    member.voters().into_iter().filter_map(|voter| {
+        Some((BrokerId(voter.id), member.config().controller_endpoint(&voter.endpoints)?.clone()))
+    })
+}
+
+/// A Kafka node ends if it hears of a leader without an address. So only one of the known voters is named.
+pub(super) fn named_leader(member: &Member, leader: Option<NodeId>) -> Option<(BrokerId, Endpoint)> {
+    addresses(member).find(|(id, _)| Some(NodeId(id.0)) == leader)
+}
+
+pub(super) fn id_of(leader: Option<&(BrokerId, Endpoint)>) -> BrokerId {
+    leader.map_or(BrokerId(-1), |(id, _)| *id)
 }
 
 pub(super) fn key(id: BrokerId, directory_id: Uuid) -> ReplicaKey {

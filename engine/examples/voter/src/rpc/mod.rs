@@ -11,6 +11,7 @@ mod fetch_snapshot;
 mod fields;
 mod partition;
 mod vote;
+mod voters;
 
 use crate::frame;
 use crate::peers::Peers;
@@ -20,13 +21,18 @@ use kafka_protocol::messages::{ApiKey, ResponseHeader};
 use kafka_protocol::protocol::{Decodable, decode_request_header_from_buffer};
 use kraftlog::quorum::{Member, Peer, Request, Response};
 
-/// Carries a request of the loop. A static quorum needs no addresses in its messages.
+/// Carries a request of the loop.
 pub(crate) async fn send(peers: &Peers, to: Peer, request: Request) -> Result<Response> {
     Ok(match request {
         Request::Vote(request) => Response::Vote(vote::ask(peers, &to, request).await?),
-        Request::BeginEpoch(request, _) => Response::BeginEpoch(begin_epoch::ask(peers, &to, request).await?),
+        Request::BeginEpoch(request, endpoints) => {
+            Response::BeginEpoch(begin_epoch::ask(peers, &to, request, endpoints).await?)
+        }
         Request::EndEpoch(request) => Response::EndEpoch(end_epoch::ask(peers, &to, request).await?),
-        Request::Fetch(request) => Response::Fetch(fetch::ask(peers, &to, request).await?, Vec::new()),
+        Request::Fetch(request) => {
+            let (answer, endpoints) = fetch::ask(peers, &to, request).await?;
+            Response::Fetch(answer, endpoints)
+        }
         _ => bail!("this voter cannot translate {request:?}"),
     })
 }
@@ -57,6 +63,8 @@ pub(crate) async fn respond(member: &Member, mut bytes: frame::Message) -> Resul
         (Ok(ApiKey::FetchSnapshot), fetch_snapshot::VERSION) => serve!(fetch_snapshot::respond),
         (Ok(ApiKey::DescribeCluster), describe_cluster::VERSION) => serve!(describe_cluster::respond),
         (Ok(ApiKey::DescribeQuorum), describe_quorum::VERSION) => serve!(describe_quorum::respond),
+        (Ok(ApiKey::AddRaftVoter), 0..=voters::ADD_VERSION_MAX) => serve!(voters::add),
+        (Ok(ApiKey::RemoveRaftVoter), voters::REMOVE_VERSION) => serve!(voters::remove),
         _ => bail!("request {} in version {version} needs a Kafka controller", asked.request_api_key),
     }
 }

@@ -68,14 +68,14 @@ macro_rules! reply {
 
                 let leader = fields::named_leader(member, answer.leader);
                 told.error_code = refusal.map_or(0, Refusal::code);
-                told$(.$leader)?.leader_id = fields::id_of(leader);
+                told$(.$leader)?.leader_id = fields::id_of(leader.as_ref());
                 told$(.$leader)?.leader_epoch = answer.epoch.0;
 
-                let endpoint = leader.map(|leader| {
+                let endpoint = leader.map(|(id, address)| {
                     $types::NodeEndpoint::default()
-                        .with_node_id(leader.id.0.into())
-                        .with_host(leader.host.clone().into())
-                        .with_port(leader.port.into())
+                        .with_node_id(id)
+                        .with_host(address.host.into())
+                        .with_port(address.port.into())
                 });
                 Ok(Self::of(told).with_node_endpoints(Vec::from_iter(endpoint)))
             }

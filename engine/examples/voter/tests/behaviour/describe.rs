@@ -29,7 +29,7 @@ fn led_quorum(options: &[&str]) -> Option<(Quorum, u32, usize)> {
     Some((quorum, epoch, leader))
 }
 
-fn call<R: Decodable>(quorum: &Quorum, node: usize, key: ApiKey, version: i16, body: &[u8]) -> R {
+pub(crate) fn call<R: Decodable>(quorum: &Quorum, node: usize, key: ApiKey, version: i16, body: &[u8]) -> R {
     let response = ask(&mut quorum.connect(node), &request(key as i16, version, body)).unwrap();
     R::decode(&mut &response[RESPONSE_HEADER_BYTES..], version).unwrap()
 }

@@ -9,3 +9,4 @@ mod quorum;
 mod requests;
 mod responses;
 mod support;
+mod voters;
