@@ -316,7 +316,8 @@ on_every_backend! {
             assert!(matches!(retry(leadership.remove_voter(two.id()).await), QuorumError::TooFewLeft { .. }));
 
             catch_up(&one, &late).await;
-            check_twice(&leadership, &one, &two).await;
+            // It has stopped a moment ago.
+            place.rt.sleep(std::time::Duration::from_millis(1)).await;
             assert!(matches!(retry(leadership.remove_voter(two.id()).await), QuorumError::TooFewLeft { .. }));
 
             catch_up(&one, &late).await;

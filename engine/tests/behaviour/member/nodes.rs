@@ -3,7 +3,7 @@
 use crate::support::Place;
 use crate::support::answer::answer;
 use crate::support::faulty::Faults;
-use futures_util::future::{Either, select, select_all};
+use futures_util::future::{Either, join, select, select_all};
 use kraftlog::codecs::metadata::TopicRecord;
 use kraftlog::codecs::uuid::Uuid;
 use kraftlog::format::{FormatPlan, InitialController, QuorumArgument};
@@ -189,10 +189,13 @@ pub(super) async fn remove(
     leader: &Member,
     others: &[&Member],
 ) -> Commit {
-    for other in others {
-        let _ = ask(leader, &other.follower(), 1).await;
-    }
-    leadership.remove_voter(node.id()).await.unwrap()
+    let fetch = async || {
+        for other in others {
+            let _ = ask(leader, &other.follower(), 1).await;
+        }
+    };
+    fetch().await;
+    join(leadership.remove_voter(node.id()), fetch()).await.0.unwrap()
 }
 
 /// The answer to the follower's next request, without a wait for news.

@@ -251,7 +251,8 @@ fn count(term: &Term, request: &FetchRequest) -> Result<bool, Refusal> {
         }
 
         let report = Report { at, leader_end, names_cluster, ..report_of(request.wanted, is_prefix) };
-        Ok(replicas.note(voters, request.replica, report))
+        replicas.note(voters, request.replica, report);
+        Ok(())
     })
 }
 

@@ -4,13 +4,14 @@
 //! holds only between two sets that follow each other. So a change is refused until the commit of the one before, and until a commit in this epoch,
 //! which the activation has had.
 //!
-//! The fetches of the last check period show whether the new voters can commit. No change waits for a new fetch: a Kafka node sends none
-//! while it asks to be added.
+//! Recent fetches show whether the new voters can commit. An addition needs no new one, because a Kafka node sends none while it asks
+//! to be added.
 
 use super::draft::Draft;
 use super::leadership::{Commit, Leadership};
 use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
+use crate::sync::backoff::Backoff;
 use crate::values::election::ReplicaKey;
 use crate::values::error::ErrorKind;
 use crate::values::ids::{Endpoint, NodeId, Voter, VoterSet};
@@ -47,7 +48,7 @@ impl Leadership {
             kraft_version_max: KRAFT_VERSION_MAX,
             ..Voter::default()
         };
-        self.change_voters(|draft| {
+        self.change_voters(self.member().inner.timers.fetch_wait(), |draft| {
             let mut voters = self.changeable_voters(draft)?;
             self.check_new(&voters, &new)?;
             self.check_caught_up(key)?;
@@ -85,7 +86,7 @@ impl Leadership {
 
     /// Removes a voter. It does not count any more, not even for this change. It can still follow.
     ///
-    /// A majority of the remaining voters must have fetched within the last check period, by default three seconds. If not, they get half a second more.
+    /// The call first waits for new fetches of a majority of the remaining voters, by default for at most three seconds.
     ///
     /// # Errors
     /// `Retry` until the last change is committed, and if too few of the remaining voters follow this leader. The quorum is static, or the node
@@ -94,7 +95,8 @@ impl Leadership {
     /// # Cancel safety
     /// Dropping the future changes nothing.
     pub async fn remove_voter(&self, node: NodeId) -> Result<Commit, EngineError> {
-        self.change_voters(|draft| {
+        let since = self.term().log.rt().monotonic();
+        self.change_voters(self.member().inner.timers.check_period(), |draft| {
             let mut voters = self.changeable_voters(draft)?;
             // If it were one of two voters, and stopped before the other had this record, neither could ever be elected.
             if node == self.member().id() {
@@ -103,7 +105,7 @@ impl Leadership {
             let at = voters.iter().position(|voter| voter.id == node.0);
             voters.remove(at.ok_or(QuorumError::UnknownVoter { node })?);
 
-            let (left, since) = (Vec::from_iter(voters.iter().map(ReplicaKey::from)), self.period_start());
+            let left = Vec::from_iter(voters.iter().map(ReplicaKey::from));
             if !self.term().with_replicas(|replicas, _| replicas.can_elect(&left, since))? {
                 return Err(QuorumError::TooFewLeft { node }.into());
             }
@@ -112,22 +114,21 @@ impl Leadership {
         .await
     }
 
-    /// A change that comes too early is tried once more, after the time in which each sound replica fetches.
+    /// A change that comes too early is tried again, for at most `patience`.
     pub(super) async fn change_voters(
         &self,
+        patience: Duration,
         change: impl Fn(&mut Draft) -> Result<Commit, EngineError>,
     ) -> Result<Commit, EngineError> {
-        match self.with_draft(&change).await {
-            Err(error) if error.kind() == ErrorKind::Retry => {}
-            done => return done,
+        let rt = self.term().log.rt();
+        let (end, mut backoff) = (rt.monotonic() + patience, Backoff::default());
+        loop {
+            match self.with_draft(&change).await {
+                Err(error) if error.kind() == ErrorKind::Retry && rt.monotonic() < end => {}
+                done => return done,
+            }
+            rt.sleep(backoff.next_pause(Duration::ZERO, patience / 10)).await;
         }
-        self.term().log.rt().sleep(self.member().inner.timers.fetch_wait()).await;
-        self.with_draft(&change).await
-    }
-
-    /// The monotonic time one check period ago.
-    fn period_start(&self) -> Duration {
-        self.term().log.rt().monotonic().saturating_sub(self.member().inner.timers.check_period())
     }
 
     fn check_new(&self, voters: &[Voter], new: &Voter) -> Result<(), EngineError> {
@@ -143,7 +144,8 @@ impl Leadership {
 
     /// Fails unless its recent fetches show that this node can be a voter.
     pub(super) fn check_caught_up(&self, key: ReplicaKey) -> Result<(), EngineError> {
-        let since = self.period_start();
+        let since =
+            self.term().log.rt().monotonic().saturating_sub(self.member().inner.timers.check_period());
         if !self.term().with_replicas(|replicas, _| replicas.has_caught_up(key, since))? {
             return Err(QuorumError::NotFetching { node: key.id }.into());
         }
