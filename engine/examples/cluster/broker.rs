@@ -19,15 +19,11 @@ pub(crate) type Partitions = BTreeMap<String, i32>;
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Stored {
     pub(crate) kept: BTreeSet<(String, i32, Uuid)>,
-    /// Only an operator deletes these.
+    /// Only an operator deletes these. They may come back.
     pub(crate) set_aside: BTreeSet<(String, i32, Uuid)>,
 }
 
 pub(crate) async fn run(node: &Member, file: &Path, listener: TcpListener) -> Result {
-    // A real broker serves the records of its partitions. This one only lists them.
-    let (partitions, listed) = tokio::sync::watch::channel(Partitions::new());
-    tokio::spawn(tcp::serve(listener, move |()| std::future::ready(listed.borrow().clone())));
-
     // Until it has caught up, the loader has only an old state.
     let (mut loader, id) = (node.loader().clone(), node.id().0);
     let (mut old, mut new) = (Image::default(), loader.caught_up().await?);
@@ -35,10 +31,15 @@ pub(crate) async fn run(node: &Member, file: &Path, listener: TcpListener) -> Re
     // While the broker was down, topics may have been deleted, and partitions moved.
     let mut stored = Stored::read(file)?;
     for lost in new.lost_partitions(id, stored.kept.clone()) {
+        tracing::warn!("{}-{} with the topic id {} is set aside", lost.0, lost.1, lost.2);
         stored.kept.remove(&lost);
         stored.set_aside.insert(lost);
     }
     stored.write(file).await?;
+
+    // A real broker serves the records of its partitions. This one only lists them.
+    let (partitions, listed) = tokio::sync::watch::channel(Partitions::new());
+    let mut server = Some(tcp::serve(listener, move |()| std::future::ready(listed.borrow().clone())));
 
     loop {
         let changes = Vec::from_iter(old.changes_for_broker(&new, id));
@@ -48,6 +49,8 @@ pub(crate) async fn run(node: &Member, file: &Path, listener: TcpListener) -> Re
         for change in changes {
             partitions.send_modify(|partitions| apply(partitions, change));
         }
+        // It answers only when it has its first list.
+        server.take().map(tokio::spawn);
 
         let Some(next) = loader.next().await? else { return Ok(()) };
         (old, new) = (new, next);
@@ -75,7 +78,10 @@ impl Stored {
             has_changed |= match change {
                 Lost(topic, partition) => self.kept.remove(&(topic.name().into(), partition.id, topic.id())),
                 Leads(topic, partition) | Follows(topic, partition) => {
-                    self.kept.insert((topic.name().into(), partition.id, topic.id()))
+                    // If the image was too old at a start, the partition comes back with its records.
+                    let key = (topic.name().into(), partition.id, topic.id());
+                    self.set_aside.remove(&key);
+                    self.kept.insert(key)
                 }
                 _ => false,
             };

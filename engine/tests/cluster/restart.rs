@@ -39,6 +39,11 @@ async fn a_broker_sets_aside_what_it_has_lost_while_it_was_down() {
     let stored = Stored::read(&file).unwrap();
     assert_eq!(stored.kept, set(&[("orders", 0, new), ("stays", 0, stays)]));
     assert_eq!(stored.set_aside, set(&[("orders", 0, old), ("orders", 1, old), ("gone", 0, gone)]));
+
+    // As if the image of that start had been too old.
+    create(&node, &leadership, "gone", gone, 1).await;
+    run_until_it_lists(&node, &file, &["orders-0", "stays-0", "gone-0"]).await;
+    assert_eq!(Stored::read(&file).unwrap().set_aside, set(&[("orders", 0, old), ("orders", 1, old)]));
     node.close().await.unwrap();
 }
 

@@ -30,7 +30,7 @@ pub(crate) struct Replicas {
     /// The voters are about to get directory ids; see [`Replicas::follow_upgrade`].
     is_upgrading: bool,
     /// A large answer to an observer has a share of it. The leader cannot see when that answer has arrived. So the
-    /// share ends when that observer tells so, when it is silent, or when [others need it](Replicas::free_a_share).
+    /// share ends when that observer tells so, when it is silent, or when the budget is [full](Replicas::free_a_share).
     pub(crate) observer_bytes: Arc<Budget>,
     /// They are here because they end with the leadership.
     pub(super) commit_times: CommitTimes,
@@ -99,7 +99,7 @@ struct Progress {
     unanswered: u32,
     /// The value of `last_fetch` after the last announcement.
     fetch_at_announcement: u64,
-    caught_up_ms: Option<i64>,
+    caught_up: Option<Moment>,
     /// It has come as a new voter, and has not sent a high watermark since.
     is_new: bool,
     /// The number of its last fetch, from 1.
@@ -122,13 +122,8 @@ struct Progress {
 
 impl Report {
     /// As in Kafka: under load, a sound replica only reaches the end that the leader had at its fetch before.
-    fn caught_up_ms(self, before: Report) -> Option<i64> {
-        Some([self, before].into_iter().find(|fetch| self.end >= fetch.leader_end)?.at?.wall_ms)
-    }
-
-    /// When this fetch came, if that was at `since` or later, and its replica can vote.
-    fn vote_shown_since(self, since: Duration) -> Option<Moment> {
-        self.at.filter(|at| self.can_vote && at.monotonic >= since)
+    fn caught_up(self, before: Report) -> Option<Moment> {
+        [self, before].into_iter().find(|fetch| self.end >= fetch.leader_end)?.at
     }
 }
 
@@ -169,7 +164,7 @@ impl Replicas {
         let Some(new) = voter_of(voters, replica) else { return true };
         let progress = self.fetched.entry(new).or_default();
         if progress.new_since.is_none() {
-            (progress.last, progress.heard, progress.caught_up_ms) = (Report::default(), None, None);
+            (progress.last, progress.heard, progress.caught_up) = (Report::default(), None, None);
         }
         progress.is_new = true;
         let since = *progress.new_since.get_or_insert(self.fetches);
@@ -199,7 +194,7 @@ impl Replicas {
 
         self.fetches += 1;
         let progress = self.fetched.entry(key).or_default();
-        progress.caught_up_ms = report.caught_up_ms(progress.last).or(progress.caught_up_ms);
+        progress.caught_up = report.caught_up(progress.last).or(progress.caught_up);
         // A fetch for the same bytes may run beside their transfer.
         progress.share.take_if(|_| {
             (report.end, report.snapshot_part) != (progress.last.end, progress.last.snapshot_part)
@@ -316,7 +311,7 @@ impl Replicas {
             is_voter: voters.contains(key),
             is_new: progress.is_new,
             last_fetch_ms: progress.heard.map(|at| at.wall_ms),
-            last_caught_up_ms: progress.caught_up_ms,
+            last_caught_up_ms: progress.caught_up.map(|at| at.wall_ms),
             is_unreachable: progress.is_unreachable && voters.contains(key),
         };
         self.fetched.iter().map(describe).collect()
@@ -354,11 +349,8 @@ impl Replicas {
 
     /// True if this replica is no new voter, and has had all records at the monotonic time `since` or later.
     pub(crate) fn has_caught_up(&self, replica: ReplicaKey, since: Duration) -> bool {
-        let caught_up_at = |progress: &Progress| {
-            let at = progress.last.vote_shown_since(since)?;
-            at.monotonic.checked_sub(Duration::from_millis(at.wall_ms.abs_diff(progress.caught_up_ms?)))
-        };
-        self.fetched.get(&replica).and_then(caught_up_at) >= Some(since)
+        let progress = self.fetched.get(&replica).filter(|progress| progress.last.can_vote);
+        progress.and_then(|progress| progress.caught_up).is_some_and(|at| at.monotonic >= since)
     }
 
     /// Notes which snapshot must be checked if this replica begins it, and returns the note before.
@@ -373,7 +365,9 @@ impl Replicas {
 
     /// True if a majority of these voters could elect the next leader, by their fetches from the monotonic time `since` on.
     pub(crate) fn can_elect(&self, voters: &[ReplicaKey], since: Duration) -> bool {
-        self.has_majority(voters, |progress| progress.last.vote_shown_since(since).is_some())
+        self.has_majority(voters, |progress| {
+            progress.last.can_vote && progress.last.at.is_some_and(|at| at.monotonic >= since)
+        })
     }
 
     /// A better successor has a higher rank: it is neither silent nor new, it has the longer log, or it was

@@ -97,7 +97,7 @@ impl LoaderLane {
             state.apply(&step).inspect_err(|error| self.keep_records(error, replay.next_offset()))?;
             if let Some(batch) = of_log {
                 self.published
-                    .change_quietly(|published| published.applied_end = Offset(batch.next_offset()));
+                    .change_quietly(|published| published.position.offset = Offset(batch.next_offset()));
             }
             if let Replayed::Batch(batch) = &step {
                 snapshots::note_begin(&self.log, &self.published, batch);
@@ -168,7 +168,7 @@ impl LoaderLane {
             std::mem::take(state)
                 .make_image()
                 .inspect_err(|error| self.keep_records(error, Some(id.end_offset)))?;
-            let read = match load(self.log.shared(), id).await {
+            let read = match load(self.log.shared(), id, &self.published).await {
                 Ok(loaded) => {
                     *state = loaded.inspect_err(|error| self.keep_records(error, None))?;
                     Ok(())
@@ -234,6 +234,7 @@ impl LoaderLane {
         let (earlier, old) = self.published.change(|published| {
             published.voters = voters.map(Arc::new);
             published.may_rest = may_rest;
+            published.position.offset = state.replayed.end();
             let (old, new) = (published.replayed.end(), state.replayed.end());
             assert!(old <= new, "the loader went back from offset {old} to {new}");
             (published.replayed, published.loaded_snapshot) = (state.replayed.clone(), state.snapshot);

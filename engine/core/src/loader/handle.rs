@@ -3,7 +3,7 @@
 use super::demand::Demand;
 use super::error::LoadError;
 use super::follow::{LANE, LoaderLane};
-use super::published::Published;
+use super::published::{Position, Published};
 use super::snapshot_pause::SnapshotPause;
 use super::snapshots::{self, WantedBy, id_of};
 use super::status::LoaderStatus;
@@ -202,16 +202,14 @@ impl Loader {
         Some((at, written.err()?)).filter(|_| self.log.lacks_snapshot())
     }
 
-    /// The end of the applied records, also inside a transaction, and the place of the newest image. It asks
-    /// for no image.
+    /// The place of the newest image. It asks for no image.
     #[cfg(feature = "metrics")]
-    pub(crate) fn progress(&self) -> (Offset, kraftlog_image::Provenance) {
-        self.published.with(|published| (published.replayed.end(), published.image.provenance()))
+    pub(crate) fn provenance(&self) -> kraftlog_image::Provenance {
+        self.published.with(|published| published.image.provenance())
     }
 
-    /// It rises with each batch, while images can be seconds apart.
-    pub(crate) fn position(&self) -> Offset {
-        self.published.with(|published| published.applied_end.max(published.replayed.end()))
+    pub(crate) fn position(&self) -> Position {
+        self.published.with(|published| published.position)
     }
 
     fn start_with(log: &MetadataLog, identity: Option<Arc<IdentityFiles>>) -> Result<Loader, LoadError> {

@@ -2,8 +2,10 @@
 //! answers. They end after their current batch if nobody waits for the answer.
 
 use super::error::LoadError;
+use super::published::Published;
 use super::state::State;
 use crate::contents::catalog::checkpoint_path;
+use crate::contents::observed::Observed;
 use crate::files::snapshot::in_order::{InOrder, Outline};
 use crate::lane::shared::snapshots::FileId;
 use crate::lane::shared::state::Shared;
@@ -32,6 +34,7 @@ struct Job {
     threads: Option<NonZeroUsize>,
     rt: Arc<dyn Rt>,
     shared: Weak<Shared>,
+    published: Arc<Observed<Published>>,
     /// Exists while the answer is wanted.
     wanted: Weak<()>,
 }
@@ -40,6 +43,7 @@ struct Job {
 pub(super) async fn load(
     shared: &Arc<Shared>,
     id: SnapshotId,
+    published: &Arc<Observed<Published>>,
 ) -> Result<Result<State, LoadError>, SnapshotError> {
     let snapshots = &shared.snapshots;
     let (file, len) = snapshots.file_of(id).zip(snapshots.len_of(id)).ok_or(SnapshotError::Unknown { id })?;
@@ -52,6 +56,7 @@ pub(super) async fn load(
         threads: shared.config.load_threads,
         rt: Arc::clone(&shared.rt),
         shared: Arc::downgrade(shared),
+        published: Arc::clone(published),
         wanted: Arc::downgrade(&wanted),
     };
     let answer = job.spawn(async |job, disk| job.lead(disk).await)?;
@@ -123,7 +128,11 @@ impl Job {
                 }
                 pack(&mut packer, batch)
             },
-            |loaded, _, packed| {
+            |loaded, place, packed| {
+                self.published.change_quietly(|published| {
+                    let furthest = &mut published.position.in_snapshot;
+                    *furthest = (self.id.end_offset, place.position).max(*furthest);
+                });
                 if let (Ok(state), Some(packed)) = (&mut *loaded, packed.transpose())
                     && let Err(error) = packed.and_then(|packed| state.apply_packed(packed))
                 {

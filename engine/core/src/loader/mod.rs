@@ -50,4 +50,5 @@ mod status;
 pub use error::LoadError;
 #[doc(alias("apply loop"))]
 pub use handle::Loader;
+pub(crate) use published::Position;
 pub use status::LoaderStatus;

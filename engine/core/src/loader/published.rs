@@ -10,6 +10,15 @@ use kraftlog_image::Image;
 use std::sync::Arc;
 use std::time::Duration;
 
+/// How far the loader has come, also if no image shows that yet. It changes with each batch that is read for the first time.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Position {
+    /// The records below it are applied.
+    pub(crate) offset: Offset,
+    /// The end offset of the last snapshot that it has begun to load, and the furthest byte in it.
+    pub(super) in_snapshot: (Offset, u64),
+}
+
 #[derive(Clone, Default)]
 pub(super) struct Published {
     /// Its end offset only grows.
@@ -20,8 +29,7 @@ pub(super) struct Published {
     pub(super) voters: Option<Arc<VoterSet>>,
     /// It ends after the image while a transaction is open.
     pub(super) replayed: ReplayedState,
-    /// The end of the last batch of the log that the loader has applied, also if no image has it yet.
-    pub(super) applied_end: Offset,
+    pub(super) position: Position,
     pub(super) loaded_snapshot: Option<SnapshotId>,
     /// The first offset of a batch whose first record is a Begin marker: the one at the end of the newest snapshot, or else the last one.
     pub(super) begin_batch: Option<Offset>,

@@ -31,7 +31,7 @@ pub struct Timers {
     /// once, and the others within this time.
     pub election_backoff_max: Duration,
     /// `controller.quorum.request.timeout.ms`, 2 s. The wait for an answer, and for the last commit of a
-    /// leader that stops. A fetch that takes longer goes on, and gets smaller ones beside it.
+    /// leader that stops. A slow fetch continues, and the node also sends smaller ones.
     pub request_timeout: Duration,
     /// `controller.quorum.retry.backoff.ms`, 20 ms. The pause after a failed request. It doubles with each
     /// failure in a row, up to 500 ms, or up to 8 s after large answers that could not be stored.

@@ -34,6 +34,8 @@ pub(super) struct Contact {
     pub(super) announced: Option<(Leader, Vec<Endpoint>)>,
     /// The last addresses of a leader that a refused fetch has named.
     pub(super) told: Option<(Leader, Vec<Endpoint>)>,
+    /// The first campaign that this node has left out for its loader, since it was served or elected.
+    pub(super) stays_out_since: Option<Duration>,
     pub(super) obstacle: Option<QuorumError>,
     /// The last warnings since the node was served or elected.
     warnings: VecDeque<String>,
@@ -80,7 +82,7 @@ impl Contact {
     }
 
     pub(super) fn forget_troubles(&mut self) {
-        self.obstacle = None;
+        (self.obstacle, self.stays_out_since) = (None, None);
         self.warnings.clear();
     }
 }

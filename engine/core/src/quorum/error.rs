@@ -18,7 +18,7 @@ use std::time::Duration;
 pub enum QuorumError {
     #[error(
         "this node does not lead epoch {epoch} any more, after {}; the next leader may commit or remove the records that still waited",
-        if cause.is_some() { "a failed append" } else { "a newer epoch, the loss of its majority or disk, a resignation, or the drop of its `Leadership`" }
+        if cause.is_some() { "a failed append" } else { "a newer epoch, a stall of its majority, disk, or loader, a resignation, or the drop of its `Leadership`" }
     )]
     #[non_exhaustive]
     Ended {
@@ -64,7 +64,7 @@ pub enum QuorumError {
     #[non_exhaustive]
     NeedsAllVoters { missing: Vec<NodeId> },
     #[error(
-        "the leader knows another node as the voter {node}; give each node its own id. If that was this node with its old disk, wait for two checks of the leader, by default six seconds"
+        "the leader knows another node as the voter {node}; give each node its own id. If that was this node with its old disk, wait until the leader has forgotten it, by default for six seconds"
     )]
     #[non_exhaustive]
     DuplicateVoter { node: NodeId },
@@ -213,7 +213,7 @@ pub enum QuorumError {
     #[non_exhaustive]
     SlowDisk { write: Duration },
     #[error(
-        "this node does not lead until its loader moves, which is stuck at offset {offset}; check the warnings of the loader, and the disk, the memory, and the file handles of this process"
+        "this node lets another one lead, because it is stuck at offset {offset} while it loads the committed records; check the warnings of the loader, and the disk, the memory, and the file handles of this process"
     )]
     #[non_exhaustive]
     StuckLoader { offset: Offset },

@@ -135,7 +135,7 @@ pub struct FetchRequest {
     pub epoch: Epoch,
     /// What it asks for.
     pub wanted: Wanted,
-    /// The limit for the answer. More than 8 MiB counts as 8 MiB. A single larger batch is sent whole.
+    /// The limit for the answer. More than 8 MiB counts as 8 MiB. A single larger batch is sent whole. In epoch 0, the value 1 says that the last answer has arrived.
     pub bytes_max: usize,
 }
 

@@ -2,7 +2,8 @@
 //!
 //! 1. **A leader steps down if work has waited for a period, and nothing has moved**: at its disk, at its loader, or
 //!    at its majority. For a majority that it still hears, it waits for two periods, so that the followers decide
-//!    first. A node whose own disk or loader is stuck campaigns again only after progress.
+//!    first. A node whose own disk or loader is stuck campaigns again only after progress. With a stuck loader, it
+//!    also does if the others elect nobody, because they may need its records.
 //! 2. **A follower campaigns if no fetch was served for a period**, also if its leader answers probes. Its download
 //!    goes on meanwhile (`run/fetching.rs`). The pre-vote keeps one slow follower from deposing a sound leader.
 //! 3. **A period doubles each time that it ends without progress, and halves again with time.** If all disks or
@@ -10,14 +11,16 @@
 //!
 //! An election on slow disks takes minutes, so a node does not learn their speed by losing leaderships. The periods
 //! of a winner begin at the times of its election, and an epoch without a leader gets the time of four writes.
-//! A quick commit shows that the disks are sound again. It says nothing about the time of a large transfer.
+//! A quick commit shows that the disks are sound again. The leader then gives its disk at most two first periods, and a
+//! silent majority one. It says nothing about the time of a large transfer.
 
 use super::error::QuorumError;
-use super::leader::term::Term;
+use super::leader::leadership::Leadership;
 use super::member::Member;
 use crate::error::EngineError;
+use crate::loader::Position;
 use crate::node::Timers;
-use crate::sync::period::Period;
+use crate::sync::period::{Period, Standstill};
 use crate::values::ids::Offset;
 use std::time::Duration;
 
@@ -25,15 +28,17 @@ use std::time::Duration;
 const SLOW: Duration = Duration::from_millis(500);
 /// One after the other: the candidate's vote, the other votes, the leadership, and its epoch.
 const WRITES_OF_ELECTION: u32 = 4;
+/// No election gets more time.
+const WAIT_MAX: Duration = Duration::from_secs(300);
 
 /// What a node keeps from one role to the next.
 pub(super) struct Periods {
     disk: Period,
     loader: Period,
-    /// For the majority of a leader, and for the leader of a follower.
+    /// A leader waits this long for its majority, and a follower for a fetch.
     pub(super) others: Period,
     /// Where the loader was when this node has stepped down because of it.
-    stuck_loader: Option<Offset>,
+    stuck_loader: Option<Position>,
 }
 
 /// What a leader remembers from one check to the next.
@@ -45,8 +50,9 @@ pub(super) struct Checks {
     has_had_quick_commit: bool,
     /// The end of the log when the majority has last moved, and that time.
     majority: (Offset, Duration),
-    /// Where the loader is while it has work, and since when.
-    loader: Option<(Offset, Duration)>,
+    loader: Standstill<Position>,
+    /// The durable end, while appends are queued for a lane that does not begin to write them.
+    queue: Standstill<Offset>,
 }
 
 impl Periods {
@@ -61,21 +67,19 @@ impl Checks {
     /// For a node that has won an election, which it began at `since` with this end of its log.
     pub(super) fn begin(member: &Member, since: Duration, last_end: Offset) -> Checks {
         let (mut periods, now) = (member.inner.periods.lock(), member.log().rt().monotonic());
-        periods.disk.cover(member.last_writes() * 3 / 2, now);
+        let [earlier, last] = member.metrics().writes.last_two();
+        periods.disk.cover(earlier.max(last) * 3 / 2, now);
         periods.others.cover(now.saturating_sub(since), now);
 
         Checks { began_at: now, last_end, majority: (Offset::ZERO, now), ..Checks::default() }
     }
 
     /// Why the leader must step down, if it must.
-    pub(super) fn find_stall(
-        &mut self,
-        member: &Member,
-        term: &Term,
-        is_activating: bool,
-    ) -> Result<Option<QuorumError>, EngineError> {
-        let (epoch, ends, now) = (term.epoch, member.ends(), term.log.rt().monotonic());
-        let (heard_at, is_storing) = term.with_replicas(|replicas, voters| {
+    pub(super) fn find_stall(&mut self, leadership: &Leadership) -> Result<Option<QuorumError>, EngineError> {
+        let (member, epoch) = (leadership.member(), leadership.epoch());
+        let (ends, now, first_period) =
+            (member.ends(), member.log().rt().monotonic(), member.inner.timers.check_period());
+        let (heard_at, is_storing) = leadership.term().with_replicas(|replicas, voters| {
             (replicas.majority_heard_at(voters, now), replicas.take_is_storing(voters, self.majority.0))
         })?;
         if is_storing {
@@ -83,9 +87,15 @@ impl Checks {
         }
 
         // An activation that needs no commit waits for a read.
-        let offset = member.loader().position();
-        let has_work = offset < ends.committed() || (is_activating && ends.high_watermark == ends.end);
-        self.loader = has_work.then(|| self.loader.filter(|(at, _)| *at == offset).unwrap_or((offset, now)));
+        let is_reading =
+            ends.high_watermark == ends.end && leadership.state().activation.try_lock().is_none();
+        let position = member.loader().position();
+        let loader_wait =
+            self.loader.note((position.offset < ends.committed() || is_reading).then_some(position), now);
+
+        let write = member.metrics().oldest_write_age();
+        let is_queued = write.is_zero() && member.log().queued_end() > ends.durable_end;
+        let write = write.max(self.queue.note(is_queued.then_some(ends.durable_end), now));
 
         if member.is_only_voter() {
             return Ok(None);
@@ -93,25 +103,28 @@ impl Checks {
         let mut periods = member.inner.periods.lock();
         if ends.high_watermark > std::mem::replace(&mut self.last_end, ends.end) {
             self.has_had_quick_commit = true;
-            periods.disk.reset();
+            periods.disk.cut(first_period * 2);
         }
 
-        let write = member.metrics().oldest_write_age();
-        if periods.disk.has_ended(write, now) {
-            return Ok(Some(QuorumError::LeaderCannotStore { epoch, write, dir: term.log.path().into() }));
+        if periods.disk.note_wait(write, now) {
+            return Ok(Some(QuorumError::LeaderCannotStore {
+                epoch,
+                write,
+                dir: member.log().path().into(),
+            }));
         }
-        if self.loader.is_some_and(|(_, since)| periods.loader.has_ended(now - since, now)) {
-            periods.stuck_loader = Some(offset);
-            return Ok(Some(QuorumError::StuckLoader { offset }));
+        if periods.loader.note_wait(loader_wait, now) {
+            periods.stuck_loader = Some(position);
+            return Ok(Some(QuorumError::StuckLoader { offset: position.offset }));
         }
 
         let silence = now.saturating_sub(heard_at.unwrap_or(self.began_at));
-        let is_cut_off = self.has_had_quick_commit && silence >= member.inner.timers.check_period();
-        if periods.others.has_ended(silence, now) || is_cut_off {
+        let is_cut_off = self.has_had_quick_commit && silence >= first_period;
+        if periods.others.note_wait(silence, now) || is_cut_off {
             return Ok(Some(QuorumError::NoMajority { epoch }));
         }
         let (end, since) = self.majority;
-        let has_ended = now - since >= SLOW && periods.others.has_ended((now - since) / 2, now);
+        let has_ended = now - since >= SLOW && periods.others.note_wait((now - since) / 2, now);
         Ok(has_ended.then_some(QuorumError::MajorityCannotStore { epoch, end }))
     }
 }
@@ -132,18 +145,20 @@ impl Member {
 
         // A disk that has hung once is not slow. The write may have had one sync, and those of an election have two.
         let write = writes.last_two().into_iter().min().filter(|write| *write >= SLOW)?;
-        (is_undecided && writes.since_last() < write * 2 * WRITES_OF_ELECTION).then_some(write)
+        (is_undecided && writes.since_last() < WAIT_MAX.min(write * 2 * WRITES_OF_ELECTION)).then_some(write)
     }
 
     /// From the end of a leadership because of the loader, until that has moved.
     pub(super) fn stuck_loader(&self) -> Option<QuorumError> {
-        let offset = self.inner.periods.lock().stuck_loader?;
-        let is_stuck = offset == self.loader().position() && offset < self.ends().committed();
-        is_stuck.then_some(QuorumError::StuckLoader { offset })
+        let position = self.inner.periods.lock().stuck_loader?;
+        let is_stuck = position == self.loader().position() && position.offset < self.ends().committed();
+        is_stuck.then_some(QuorumError::StuckLoader { offset: position.offset })
     }
 
-    fn last_writes(&self) -> Duration {
-        let [earlier, last] = self.metrics().writes.last_two();
-        earlier.max(last)
+    /// To be called for each campaign. True until this node has had no leader for two first periods.
+    pub(super) fn may_others_lead(&self) -> bool {
+        let now = self.log().rt().monotonic();
+        now < *self.inner.contact.lock().stays_out_since.get_or_insert(now)
+            + self.inner.timers.check_period() * 2
     }
 }

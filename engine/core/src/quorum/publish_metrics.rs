@@ -74,7 +74,7 @@ impl Member {
     }
 
     fn publish_loader(&self, out: &Publisher<'_>) {
-        let (applied_end, image) = self.loader().progress();
+        let (applied_end, image) = (self.loader().position().offset, self.loader().provenance());
         let lag = (self.ends().high_watermark.0 - applied_end.0).max(0);
         out.gauge(
             "kraftlog_loader_lag_records",

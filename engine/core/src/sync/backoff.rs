@@ -1,4 +1,4 @@
-//! Back off until there is progress: each failure doubles the next pause or time limit, up to a bound.
+//! Back off until there is progress: each failure doubles the next pause or limit, up to a bound.
 
 use std::time::Duration;
 

@@ -111,7 +111,7 @@ impl Budget {
             state.next_id += 1;
             state.next_id
         };
-        let line = Line { budget: self, id };
+        let waiter = Waiter { budget: self, id };
         let bytes = poll_fn(|context| {
             let mut state = self.state.lock();
             if state.is_closed {
@@ -133,7 +133,7 @@ impl Budget {
             Poll::Pending
         })
         .await;
-        drop(line);
+        drop(waiter);
         Share { budget: Arc::clone(self), bytes }
     }
 
@@ -154,12 +154,12 @@ impl Budget {
 }
 
 /// Removes a waiting caller when its future is dropped, and wakes the next one.
-struct Line<'a> {
+struct Waiter<'a> {
     budget: &'a Budget,
     id: u64,
 }
 
-impl Drop for Line<'_> {
+impl Drop for Waiter<'_> {
     fn drop(&mut self) {
         let mut state = self.budget.state.lock();
         state.waiting.retain(|waiting| waiting.id != self.id);

@@ -17,19 +17,25 @@ pub(crate) struct Line {
     /// Its only share is the first place.
     first: Arc<Budget>,
     moves: AtomicU64,
+    /// The value of `moves` at the last standstill. Nobody waits for that again.
+    stood_at: AtomicU64,
 }
 
 impl Line {
     pub(crate) fn new() -> Line {
-        Line { first: Arc::new(Budget::new(1)), moves: AtomicU64::new(0) }
+        Line { first: Arc::new(Budget::new(1)), moves: AtomicU64::new(0), stood_at: AtomicU64::new(u64::MAX) }
     }
 
     /// The next task gets the place when the result is dropped. `None` after a standstill.
     pub(crate) async fn first_place(&self, rt: &dyn Rt) -> Option<Share> {
         let standstill = async {
-            let mut seen = None;
-            while seen.replace(self.moves.load(Ordering::Relaxed)) != seen {
+            let moves = || self.moves.load(Ordering::Relaxed);
+            while moves() != self.stood_at.load(Ordering::Relaxed) {
+                let before = moves();
                 rt.sleep(STANDSTILL_MAX).await;
+                if moves() == before {
+                    self.stood_at.store(before, Ordering::Relaxed);
+                }
             }
         };
 

@@ -35,7 +35,8 @@ impl Node {
     /// Sends a request, which a new task of the other node handles. Without an answer in time, that task still continues.
     pub(super) async fn ask(&self, to: NodeId, request: Request) -> Option<Response> {
         let mut rng = self.rng();
-        if !self.world.requests_fail.get() || rng.u8(..FAILURE_ONE_IN) != 0 {
+        let may_fail = self.world.requests_fail.get() && self.world.behind_black_hole.borrow().is_empty();
+        if !may_fail || rng.u8(..FAILURE_ONE_IN) != 0 {
             return self.exchange(to, request).await;
         }
 

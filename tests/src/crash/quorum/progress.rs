@@ -7,7 +7,8 @@
 //! **A commit must follow within 30 s, plus four times the slowest sync or transfer of the last minute.** These times
 //! are for Kafka's timers, and shrink with those of a history. That commit is the first of three appends in a row,
 //! which must each be committed and loaded by all healed nodes within [`APPEND_MS`]. If the nodes are distant,
-//! one request in ten fails meanwhile, also between the healed ones. The limits are the same.
+//! one request in ten fails meanwhile, also between the healed ones. The limits are the same. That is left out
+//! beside a black hole: each election that it spoils doubles a period there.
 //!
 //! - If there is no such majority, the rule for elections needs all voters, and all are healed.
 //! - During a change of the voters, the healed nodes are a majority of the old set and of the new one.

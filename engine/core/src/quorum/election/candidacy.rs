@@ -100,7 +100,7 @@ impl Member {
             self.check_may_lead_alone().await?;
         } else if let Some(write) = self.slow_write() {
             return self.lose(QuorumError::SlowDisk { write });
-        } else if let Some(reason) = self.stuck_loader() {
+        } else if let Some(reason) = self.stuck_loader().filter(|_| self.may_others_lead()) {
             return self.lose(reason);
         }
 

@@ -20,7 +20,7 @@ use std::time::Duration;
 /// task, unless another one waits already. Without that, 1,000 clients on two threads lost a third of their rate.
 const SHORT_STEP: Duration = Duration::from_micros(200);
 
-pub(super) struct DraftLock {
+pub(crate) struct DraftLock {
     has_activated: AtomicBool,
     is_handing_over: AtomicBool,
     /// The tasks that wait for the draft.
@@ -58,7 +58,7 @@ impl DraftLock {
         self.has_activated.store(true, Ordering::Release);
     }
 
-    pub(super) fn is_handing_over(&self) -> bool {
+    pub(crate) fn is_handing_over(&self) -> bool {
         self.is_handing_over.load(Ordering::Acquire)
     }
 

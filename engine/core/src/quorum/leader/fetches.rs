@@ -1,7 +1,7 @@
 //! The answers to Fetch and FetchSnapshot. A leader counts the fetch, waits for news, and then reads.
 //!
 //! The answers to observers share a limit of bytes, so that hundreds of them can catch up at once. An observer
-//! that keeps up needs no share, and each check of the leader frees one. One whose turn does not come before its
+//! that keeps up needs no share, and the leader frees one each second. One whose turn does not come before its
 //! timer ends gets no records, or a small part of its snapshot.
 
 use super::term::Term;

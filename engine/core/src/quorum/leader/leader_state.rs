@@ -15,11 +15,11 @@ use std::time::Duration;
 
 pub(crate) struct LeaderState {
     pub(super) term: Term,
-    pub(super) draft: DraftLock,
+    pub(crate) draft: DraftLock,
     pub(super) checks: Mutex<Checks>,
-    pub(super) activation: futures_util::lock::Mutex<()>,
+    pub(crate) activation: futures_util::lock::Mutex<()>,
     /// After the end, the order of the successors is not known any more.
-    pub(super) resignation: OnceLock<EndEpochRequest>,
+    pub(crate) resignation: OnceLock<EndEpochRequest>,
     pub(super) pauses: Arc<Pauses>,
     /// What the loader must have soon; see `room.rs`.
     pub(super) loader_goal: Mutex<LoaderGoal>,

@@ -196,18 +196,18 @@ impl Leadership {
     }
 
     /// Ends a leadership that cannot commit, and forgets the observers that were silent since the last call.
-    /// [`Member::run`] does that itself. A loop of your own calls it every three seconds, as Kafka does. Without it,
+    /// [`Member::run`] does that itself, and a further call would forget sound replicas. A loop of your own calls it every three seconds, as Kafka does. Without it,
     /// the clients of such a leader wait for ever.
     ///
     /// It fails if nothing has moved for a period, by default three seconds, while work has waited at the disk or
     /// at the loader of this node, or if no majority was heard. A majority that is heard has two periods to store
-    /// something. A period that ends doubles for the next leadership. An only voter passes each check.
+    /// something. Periods grow after slow syncs or transfers; see `docs/embedding.md`. An only voter passes each check.
     ///
     /// # Errors
     /// The leadership is over.
     pub fn check_quorum(&self) -> Result<(), EngineError> {
         self.term().with_replicas(Replicas::forget_silent)?;
-        self.find_stall()?.map_or(Ok(()), |reason| Err(self.step_down(reason)))
+        self.check_progress()
     }
 
     /// The state of the other nodes, as Kafka's DescribeQuorum shows it. One of the
@@ -221,7 +221,7 @@ impl Leadership {
     /// client is left without an answer, and the first successor has the whole log, so that it can be elected at once.
     ///
     /// # Cancel safety
-    /// Appends stay refused. Call it again, or resign. [`Member::run`] resigns at its second check.
+    /// Appends stay refused. Call it again, or resign. [`Member::run`] resigns after three to six seconds.
     pub async fn hand_over(&self, timer: impl Future<Output = ()>) -> EndEpochRequest {
         self.inner.draft.begin_hand_over();
 
@@ -251,7 +251,7 @@ impl Leadership {
         self.term().wait_from(Offset(i64::MAX), |_| false).await.expect_err("the condition is never true")
     }
 
-    pub(super) fn member(&self) -> &Member {
+    pub(crate) fn member(&self) -> &Member {
         &self.member
     }
 
@@ -259,7 +259,7 @@ impl Leadership {
         &self.inner.term
     }
 
-    pub(super) fn state(&self) -> &LeaderState {
+    pub(crate) fn state(&self) -> &LeaderState {
         &self.inner
     }
 
@@ -314,27 +314,18 @@ impl Leadership {
         }
     }
 
-    pub(crate) fn find_stall(&self) -> Result<Option<QuorumError>, EngineError> {
+    pub(crate) fn check_progress(&self) -> Result<(), EngineError> {
         self.term().with_replicas(|replicas, _| replicas.free_a_share())?;
 
-        let is_activating = self.inner.activation.try_lock().is_none();
-        self.inner.checks.lock().find_stall(self.member(), self.term(), is_activating)
+        let stall = self.inner.checks.lock().find_stall(self)?;
+        stall.map_or(Ok(()), |reason| Err(self.step_down(reason)))
     }
 
-    pub(crate) fn step_down(&self, reason: QuorumError) -> EngineError {
+    fn step_down(&self, reason: QuorumError) -> EngineError {
         self.term().explain_end(&reason);
         let _ = self.resign();
         self.member().note_obstacle(reason.clone());
         reason.into()
-    }
-
-    pub(crate) fn is_handing_over(&self) -> bool {
-        self.inner.draft.is_handing_over()
-    }
-
-    /// `None` unless it has ended with [`resign`](Leadership::resign).
-    pub(crate) fn resignation(&self) -> Option<EndEpochRequest> {
-        self.inner.resignation.get().cloned()
     }
 
     pub(crate) fn announcement(&self, voter: ReplicaKey) -> BeginEpochRequest {

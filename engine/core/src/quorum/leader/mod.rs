@@ -11,7 +11,7 @@ mod owners;
 mod pauses;
 mod reads;
 mod room;
-pub(super) mod term;
+mod term;
 mod unreadable;
 mod upgrades;
 mod voter_changes;

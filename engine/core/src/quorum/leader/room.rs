@@ -15,7 +15,7 @@ use std::ops::ControlFlow::{Break, Continue};
 use std::time::Duration;
 
 /// Longer than a rest of the loader and the image after it, so that a loader which keeps up delays nobody.
-const LOADER_PERIOD: Duration = Duration::from_millis(250);
+const LOADER_LAG: Duration = Duration::from_millis(250);
 
 impl Leadership {
     /// Waits until there is room for an [`append`](Leadership::append) of any size: at most half of
@@ -51,7 +51,7 @@ impl Leadership {
         let (mut lacking, mut place) = (None::<Room>, None);
         loop {
             if place.is_none()
-                && (lacking.is_some() || state.draft.has_waiters() || self.loader_goal().is_some())
+                && (lacking.is_some() || state.draft.has_waiters() || self.overdue_goal().is_some())
             {
                 place = Box::pin(state.line.first_place(&**term.log.rt())).await;
             }
@@ -76,21 +76,20 @@ impl Leadership {
         }
     }
 
-    /// The goal whose period is over, if it is.
-    fn loader_goal(&self) -> Option<LoaderGoal> {
+    fn overdue_goal(&self) -> Option<LoaderGoal> {
         let goal = *self.state().loader_goal.lock();
-        (self.term().log.rt().monotonic() >= goal.at + LOADER_PERIOD).then_some(goal)
+        (self.term().log.rt().monotonic() >= goal.at + LOADER_LAG).then_some(goal)
     }
 
-    /// Once in each period, waits until the loader has reached its goal, and sets the next one.
+    /// Once in each `LOADER_LAG`, waits until the loader has reached its goal, and sets the next one.
     async fn wait_for_loader(&self) -> Result<(), EngineError> {
-        let (log, Some(goal)) = (&self.term().log, self.loader_goal()) else { return Ok(()) };
+        let (log, Some(goal)) = (&self.term().log, self.overdue_goal()) else { return Ok(()) };
 
         // A loader that has stopped never catches up. `Member::run` reports that.
         let _ = Box::pin(self.unless_ended(self.member().loader().replayed(goal.committed))).await?;
 
         let next = LoaderGoal { committed: log.high_watermark(), at: log.rt().monotonic() };
-        // Of the tasks that have waited, only the first one begins the next period.
+        // Of the tasks that have waited, only the first one sets the next goal.
         let mut current = self.state().loader_goal.lock();
         if current.at == goal.at {
             *current = next;

@@ -14,8 +14,8 @@ use std::fmt::Display;
 
 #[derive(Debug, Clone)]
 pub(crate) struct Term {
-    pub(crate) log: MetadataLog,
-    pub(crate) epoch: Epoch,
+    pub(super) log: MetadataLog,
+    pub(super) epoch: Epoch,
 }
 
 impl Term {
@@ -38,7 +38,7 @@ impl Term {
     }
 
     /// Gives that event its cause. The first one counts.
-    pub(crate) fn explain_end(&self, cause: impl Display) {
+    pub(super) fn explain_end(&self, cause: impl Display) {
         self.log.explain_end(self.epoch, format!("{cause:#}"));
     }
 

@@ -34,7 +34,7 @@ impl Leadership {
     /// # Cancel safety
     /// Dropping the future changes nothing.
     pub async fn upgrade_kraft_version(&self) -> Result<Commit, EngineError> {
-        self.change_voters(self.member().inner.timers.fetch_wait(), |draft| {
+        self.retry_for(self.member().inner.timers.fetch_wait(), |draft| {
             if let Some(commit) = self.earlier_upgrade(draft) {
                 return Ok(commit);
             }

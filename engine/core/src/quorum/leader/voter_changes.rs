@@ -26,7 +26,7 @@ impl Leadership {
     /// recognized only after it has registered.
     ///
     /// The added voter counts in each majority, also for this change. So it must have been [caught up](crate::quorum::Replica::last_caught_up_ms)
-    /// within the last check period, by default three seconds. A node that is nearly ready gets half a second more.
+    /// within the last check period, by default three seconds. The call waits for that, and for the last change, for half a second.
     ///
     /// A Kafka controller with `controller.quorum.auto.join.enable` does not fetch until its AddRaftVoter is answered, and the commit may need that
     /// fetch. So **answer it before the commit**, unless the request has `AckWhenCommitted`.
@@ -48,7 +48,7 @@ impl Leadership {
             kraft_version_max: KRAFT_VERSION_MAX,
             ..Voter::default()
         };
-        self.change_voters(self.member().inner.timers.fetch_wait(), |draft| {
+        self.retry_for(self.member().inner.timers.fetch_wait(), |draft| {
             let mut voters = self.changeable_voters(draft)?;
             self.check_new(&voters, &new)?;
             self.check_caught_up(key)?;
@@ -86,7 +86,7 @@ impl Leadership {
 
     /// Removes a voter. It does not count any more, not even for this change. It can still follow.
     ///
-    /// The call first waits for new fetches of a majority of the remaining voters, by default for at most three seconds.
+    /// The call first waits for the last change, and for new fetches of a majority of the remaining voters, by default for at most three seconds.
     ///
     /// # Errors
     /// `Retry` until the last change is committed, and if too few of the remaining voters follow this leader. The quorum is static, or the node
@@ -96,7 +96,7 @@ impl Leadership {
     /// Dropping the future changes nothing.
     pub async fn remove_voter(&self, node: NodeId) -> Result<Commit, EngineError> {
         let since = self.term().log.rt().monotonic();
-        self.change_voters(self.member().inner.timers.check_period(), |draft| {
+        self.retry_for(self.member().inner.timers.check_period(), |draft| {
             let mut voters = self.changeable_voters(draft)?;
             // If it were one of two voters, and stopped before the other had this record, neither could ever be elected.
             if node == self.member().id() {
@@ -115,7 +115,7 @@ impl Leadership {
     }
 
     /// A change that comes too early is tried again, for at most `patience`.
-    pub(super) async fn change_voters(
+    pub(super) async fn retry_for(
         &self,
         patience: Duration,
         change: impl Fn(&mut Draft) -> Result<Commit, EngineError>,

@@ -1,6 +1,6 @@
 //! The fetches of a node that does not lead. It stays with the peer that serves it, and otherwise probes all peers.
 //!
-//! A slow answer looks like a lost one. So the node keeps a fetch for several periods, and sends short ones beside it.
+//! A slow answer looks like a lost one. So the node keeps a late fetch, and sends short ones beside it.
 
 use super::context::{Calls, Context, FetchResult, first_of};
 use super::peers::Peer;
@@ -14,8 +14,6 @@ use crate::sync::turn::let_others_run;
 use crate::values::target::target;
 use futures_util::future::FutureExt;
 use std::future::pending;
-
-const PERIODS_OF_LONG_FETCH: u32 = 4;
 
 /// Fetches until the loop must end.
 pub(super) async fn follow(context: &Context<impl Calls>) -> EngineError {
@@ -36,10 +34,8 @@ pub(super) async fn follow(context: &Context<impl Calls>) -> EngineError {
                 };
                 keep_silent(context).await;
 
-                if let Some(peer) = fetch(context, &mut follower, &mut link, peer, &mut unserved).await? {
-                    context.restart_timer(context.timers.fetch_timeout);
-                    (source, unserved) = (Some(peer), Unserved::begin(context));
-                } else {
+                source = fetch(context, &mut follower, &mut link, peer, &mut unserved).await?;
+                if source.is_none() {
                     context.sleep(link.next_pause()).await;
                 }
             }
@@ -75,16 +71,16 @@ async fn fetch(
     to: Peer,
     unserved: &mut Unserved,
 ) -> Result<Option<Peer>, EngineError> {
-    // This fails if the campaign beside it has just won, and after a close. Both end the fetches.
-    let Ok(request) = follower.request() else { return pending().await };
     let (member, before) = (&context.member, context.member.ends().durable_end);
-
-    let answered = first_of(download(context, link, to, request), keep_contact(context, Some(unserved)));
+    let answered = first_of(download(context, follower, link, to), keep_contact(context, Some(unserved)));
     let Some((from, answer, attempt)) = answered.await? else { return Ok(None) };
 
     let applied = first_of(follower.apply(answer).map(Ok), keep_contact(context, None)).await?;
     match applied {
-        Ok(true) => link.note_served(attempt, member.ends().durable_end != before),
+        Ok(true) => {
+            link.note_served(attempt, member.ends().durable_end != before);
+            unserved.end(context, attempt);
+        }
         Ok(false) => {}
         Err(_) => link.note_discarded(attempt),
     }
@@ -95,40 +91,44 @@ async fn fetch(
 /// Ends with the first answer, or with the failure of the long fetch.
 async fn download(
     context: &Context<impl Calls>,
+    follower: &Follower,
     link: &mut Link,
     to: Peer,
-    request: FetchRequest,
 ) -> Result<Option<(Peer, FetchResult, Attempt)>, EngineError> {
-    let (member, timeout) = (&context.member, context.timers.request_timeout);
-    let part = if let Wanted::Snapshot { position, .. } = request.wanted { Some(position) } else { None };
-    let configured = member.inner.fetch_limits.of(part.is_some());
+    let (member, timeout, since) = (&context.member, context.timers.request_timeout, context.now());
+    let attempt = async |to: Peer, bytes: usize, limit| {
+        // This fails if the campaign beside it has just won, and after a close. Both end the fetches.
+        let Ok(request) = follower.request() else { return pending().await };
+        let part = if let Wanted::Snapshot { position, .. } = request.wanted { Some(position) } else { None };
+        let bytes_max = bytes.min(member.inner.fetch_limits.of(part.is_some()).unwrap_or(usize::MAX));
 
-    let attempt = async |to: Peer, bytes_max, limit| {
         let since = context.now();
-        let answer = context.fetch(&to, FetchRequest { bytes_max, ..request.clone() }, limit).await?;
+        let answer = context.fetch(&to, FetchRequest { bytes_max, ..request }, limit).await?;
         let (time, bytes) = (context.time_since(since), answer.result.as_ref().map_or(0, FetchReply::len));
         Some((to, answer, Attempt { bytes_max, time, bytes, bytes_before: part.unwrap_or(0) }))
     };
 
-    let period = member.inner.periods.lock().others.length(context.now());
-    let first_bytes = link.bytes_max(configured);
-    let long = attempt(to, first_bytes, timeout.max(period) * PERIODS_OF_LONG_FETCH);
+    // Elections end the transfers on a slow link, before the limit of the link could grow.
+    let limit = link.timeout().max(member.inner.periods.lock().others.length(since));
+    let long = attempt(to, link.bytes_max(), limit);
     let short_ones = async {
+        context.sleep(timeout).await;
         loop {
-            context.sleep(timeout).await;
             let leader = find_leader(context, false).await?.peer;
-            link.shrink(link.bytes_max(configured));
+            link.note_late();
 
-            let answered = Box::pin(attempt(leader, link.bytes_max(configured), timeout)).await;
+            let answered = Box::pin(attempt(leader, link.bytes_max(), timeout)).await;
             if answered.as_ref().is_some_and(|(_, answer, _)| !is_held_back(answer)) {
                 return Ok(answered);
             }
+            // Each one takes bandwidth from the long fetch.
+            context.sleep(timeout * 2).await;
         }
     };
 
     let answered = first_of(long.map(Ok), short_ones).await;
     if matches!(answered, Ok(None)) {
-        link.shrink(first_bytes);
+        link.note_failure(context.time_since(since));
     }
     answered
 }

@@ -88,7 +88,7 @@ async fn append_no_ops(context: &Context<impl Calls>, leadership: &Leadership) -
 async fn keep_followers(context: &Context<impl Calls>, leadership: &Leadership) -> EngineError {
     let interval = context.timers.check_period() / STEPS_PER_PERIOD;
     loop {
-        let was_handing_over = leadership.is_handing_over();
+        let was_handing_over = leadership.state().draft.is_handing_over();
         for _ in 0..STEPS_PER_PERIOD {
             // Also to a voter that fetches: its wrong address would otherwise show only in the next election.
             let voters = context.member.other_voters().into_iter();
@@ -106,21 +106,12 @@ async fn keep_followers(context: &Context<impl Calls>, leadership: &Leadership) 
 }
 
 async fn watch_progress(context: &Context<impl Calls>, leadership: &Leadership) -> EngineError {
-    let reason = loop {
+    loop {
         context.sleep(context.timers.check_period() / STEPS_PER_PERIOD).await;
-        match leadership.find_stall() {
-            Ok(None) => {}
-            Ok(Some(reason)) => break reason,
-            Err(ended) => return ended,
+        if let Err(reason) = leadership.check_progress() {
+            return reason;
         }
-    };
-
-    // This node will not campaign, so no successor must lack its last records.
-    if let QuorumError::StuckLoader { .. } = reason {
-        leadership.term().explain_end(&reason);
-        let _ = leadership.hand_over(context.sleep(context.timers.fetch_wait())).await;
     }
-    leadership.step_down(reason)
 }
 
 async fn announce(context: &Context<impl Calls>, leadership: &Leadership, voter: ReplicaKey) {

@@ -138,12 +138,12 @@ async fn follow_and_lead(
 
         // After a failure, it tells nobody. If each voter failed so, they would elect each other without a
         // pause.
-        resignation = leadership.0.resignation();
+        resignation = leadership.0.state().resignation.get().cloned();
         timeout = following::random_timeout(context);
     }
 }
 
-/// A node without a loader could win each election, and would never become active.
+/// A node whose loader has stopped could only follow, and its program must hear of that.
 async fn watch_loader(context: &Context<impl Calls>) -> Result<(), EngineError> {
     loop {
         context.member.log().check_writable()?;

@@ -6,11 +6,13 @@ use super::context::{Calls, Context};
 use super::peers::Peer;
 use crate::error::EngineError;
 use crate::log::fetch::FetchAnswer;
+use crate::node::link::Attempt;
 use crate::quorum::messages::{BYTES_OF_STORING_PROBE, FetchRequest, Wanted};
 use crate::sync::backoff::Backoff;
 use crate::sync::turn::let_others_run;
 use crate::values::ids::{Epoch, Leader, Offset};
 use crate::values::position::EpochEnd;
+use crate::values::target::target;
 use futures_util::future::select_all;
 use std::future::pending;
 use std::time::Duration;
@@ -22,6 +24,8 @@ pub(super) struct Unserved {
     since: Duration,
     heard_at: Duration,
     is_over: bool,
+    /// The slowest transfer that has ended such a wait, until the node has caught up.
+    slowest: Option<Duration>,
 }
 
 /// Runs beside a fetch, or without `unserved` beside the write of its answer. An idle leader holds a fetch for one
@@ -45,9 +49,10 @@ pub(super) async fn keep_contact<T>(
 }
 
 impl Unserved {
+    /// It counts from the time at which an idle leader must answer.
     pub(super) fn begin(context: &Context<impl Calls>) -> Unserved {
-        let now = context.now();
-        Unserved { since: now, heard_at: now, is_over: false }
+        let since = context.now() + context.timers.fetch_wait();
+        Unserved { since, heard_at: since, is_over: false, slowest: None }
     }
 
     /// Delays the campaign of this node until the end of a period.
@@ -58,11 +63,28 @@ impl Unserved {
             self.since = now;
         }
 
-        let has_ended = context.member.inner.periods.lock().others.has_ended(now - self.since, now);
-        if !self.is_over {
-            context.restart_timer(if has_ended { Duration::ZERO } else { fetch_timeout });
-            self.is_over = has_ended;
+        if self.is_over {
+            return;
         }
+
+        let waited = now.saturating_sub(self.since);
+        self.is_over = context.member.inner.periods.lock().others.note_wait(waited, now);
+        context.restart_timer(if self.is_over { Duration::ZERO } else { fetch_timeout });
+        if self.is_over {
+            tracing::warn!(target: target!(), node = context.member.id().0, waited_ms = waited.as_millis(), "the leader answers probes, but serves no fetch; check the bandwidth and the MTU of that link, or raise controller.quorum.fetch.timeout.ms");
+        }
+    }
+
+    /// The leader has served a fetch. If all records of a long wait have arrived quickly, they were lost and not slow.
+    pub(super) fn end(&mut self, context: &Context<impl Calls>, served: Attempt) {
+        if context.time_since(self.since) > context.timers.check_period() {
+            self.slowest = self.slowest.max(Some(served.time));
+        } else if let Some(slowest) = self.slowest.take_if(|_| served.bytes == 0) {
+            context.member.inner.periods.lock().others.cut(slowest * 2);
+        }
+
+        *self = Unserved { slowest: self.slowest, ..Unserved::begin(context) };
+        context.restart_timer(context.timers.fetch_timeout);
     }
 }
 

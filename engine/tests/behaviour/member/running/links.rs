@@ -185,9 +185,38 @@ fn a_batch_that_needs_longer_than_the_request_timeout_is_committed_without_an_el
 }
 
 #[test]
+fn a_burst_of_small_batches_on_a_slow_link_is_committed_without_an_election() {
+    let quorum = three_voters();
+    quorum.run(async {
+        let (_, leadership) = quorum.settled().await;
+        quorum.bandwidth.set(2500);
+
+        let commits = Vec::from_iter((0..40).map(|_| append_batch(&leadership, 256 * KIB, None).unwrap()));
+        commits[39].committed().await.unwrap();
+    });
+}
+
+#[test]
+fn a_broker_whose_probes_are_slow_gets_a_large_batch() {
+    let (mut quorum, end) = filled(1, 2 * MIB, false);
+    let broker = add_broker(&mut quorum, |config| config);
+    quorum.reset_if(|from, _, _| from == 3);
+    quorum.run(async {
+        drop(quorum.settled().await);
+        quorum.bandwidth.set(125);
+        quorum.way_ms.set(800);
+        quorum.reset_if(|_, _, _| false);
+        catches_up(&quorum, &broker, end, 90_000).await;
+    });
+}
+
+#[test]
 fn a_batch_that_needs_many_periods_on_the_links_to_all_followers_is_committed_if_its_client_repeats_it() {
     // The two followers share the bandwidth. With 126, each has half a Mbit/s.
-    for (bandwidth, bytes) in [(1000, 6 * MIB), (500, MIB), (126, 256 * KIB), (126, MIB), (126, 7 * MIB)] {
+    let at_once = [(1000, 6 * MIB), (500, MIB), (126, 256 * KIB), (126, MIB), (126, 7 * MIB)];
+    for ((bandwidth, bytes), pause_ms) in
+        at_once.map(|case| (case, 200)).into_iter().chain([((250, MIB), 60_000)])
+    {
         let quorum = three_voters();
         quorum.run(async {
             drop(quorum.settled().await);
@@ -199,10 +228,10 @@ fn a_batch_that_needs_many_periods_on_the_links_to_all_followers_is_committed_if
             };
             let (since_ms, transfer_ms) = (quorum.now_ms(), (2 * bytes / bandwidth) as u64);
             while commits().await.is_none() {
-                quorum.sleep(200).await;
+                quorum.sleep(pause_ms).await;
             }
             let ms = quorum.now_ms() - since_ms;
-            assert!(ms < 5 * transfer_ms, "{ms} ms for a transfer of {transfer_ms} ms");
+            assert!(ms < 5 * transfer_ms + 4 * pause_ms, "{ms} ms for a transfer of {transfer_ms} ms");
 
             assert!(commits().await.is_some(), "the next such batch needs no election");
         });

@@ -32,7 +32,6 @@ use std::future::{pending, poll_fn};
 use std::path::Path;
 use std::pin::pin;
 use std::rc::Rc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::task::ready;
 use std::time::Duration;
@@ -79,8 +78,8 @@ struct SlowDisk {
     delay: Mutex<Delay>,
     /// The end of the names of the files that cannot be read, or nothing.
     unreadable: Mutex<&'static str>,
-    /// The lane of the loader does not run meanwhile.
-    is_loader_starved: AtomicBool,
+    /// The name of a lane that does not run, or nothing.
+    starved: Mutex<&'static str>,
 }
 
 impl Running {
@@ -91,7 +90,7 @@ impl Running {
                 rt: Arc::clone(&place.rt),
                 delay: Mutex::default(),
                 unreadable: Mutex::default(),
-                is_loader_starved: AtomicBool::new(false),
+                starved: Mutex::default(),
             });
             (voter(&disk.under(&place), id, voters), disk)
         };
@@ -156,6 +155,10 @@ impl Running {
     /// so with `.part` none is written.
     fn fail_files(&self, at: usize, name_end: &'static str) {
         *self.disks[at].unreadable.lock().unwrap() = name_end;
+    }
+
+    fn starve(&self, at: usize, lane: &'static str) {
+        *self.disks[at].starved.lock().unwrap() = lane;
     }
 
     /// Appends until one topic is committed, and returns the index of that leader.
@@ -270,17 +273,16 @@ impl SlowDisk {
     fn under(self: &Arc<SlowDisk>, place: &Place) -> Place {
         let (mut own, layer) = (place.another(), Arc::clone(self));
         own.rt = wrap_lanes(own.rt, move |name, lane| {
-            let lane = with_layer(lane, Arc::clone(&layer));
-            Ok(if name == "kraftlog-loader" { Arc::clone(&layer).starving(lane) } else { lane })
+            Ok(Arc::clone(&layer).starving(name.to_owned(), with_layer(lane, Arc::clone(&layer))))
         });
         own
     }
 
-    fn starving(self: Arc<SlowDisk>, lane: LaneFn) -> LaneFn {
+    fn starving(self: Arc<SlowDisk>, name: String, lane: LaneFn) -> LaneFn {
         Box::new(move |disk| {
             let (mut lane, mut pause) = (lane(disk), None);
             Box::pin(poll_fn(move |task| {
-                while self.is_loader_starved.load(Ordering::Relaxed) {
+                while *self.starved.lock().unwrap() == name {
                     let sleep = pause.get_or_insert_with(|| self.rt.sleep(Duration::from_secs(1)));
                     ready!(sleep.as_mut().poll(task));
                     pause = None;

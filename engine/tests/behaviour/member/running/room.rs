@@ -154,5 +154,8 @@ fn a_wait_for_room_that_the_program_has_put_aside_stops_no_other_one() {
         let mut aside = pin!(leadership.write(|_, _| Ok(())));
         assert!(aside.as_mut().now_or_never().is_none());
         quorum.timeout(1100, leadership.room()).await.unwrap().unwrap();
+
+        quorum.sleep(300).await;
+        quorum.timeout(10, leadership.room()).await.unwrap().unwrap();
     });
 }

@@ -2,10 +2,10 @@
 
 use super::links::{MIB, append_batch, with_large_batches};
 use super::{Delay, Running};
+use crate::member::events::warnings_of;
 use crate::member::nodes::*;
 use kraftlog::prelude::*;
 use kraftlog::quorum::{QuorumError, Request};
-use std::sync::atomic::Ordering;
 
 fn with_no_ops() -> Running {
     Running::new(1, 3).restarted(|place, config| builder(place, config).no_op_records())
@@ -30,14 +30,16 @@ fn the_followers_replace_a_leader_whose_large_answers_vanish() {
     // In a site of two, both voters get the batch, and could elect each other.
     for (voters, site, bytes) in [(3, 1, 7 * MIB), (5, 2, MIB)] {
         let quorum = with_large_batches(voters);
-        quorum.run(async {
+        let test = async {
             let (leader, leadership) = quorum.settled().await;
             let site = Vec::from_iter((leader..leader + site).map(|at| at % quorum.nodes.len()));
             open_black_hole(&quorum, site.clone());
 
             let _ = append_batch(&leadership, bytes, None).unwrap();
             assert!(!site.contains(&quorum.commit_within(6).await));
-        });
+        };
+        let warnings = warnings_of(|| quorum.run(test));
+        assert!(warnings.contains("answers probes, but serves no fetch"), "{warnings}");
     }
 }
 
@@ -51,11 +53,31 @@ fn one_follower_that_gets_no_records_deposes_no_leader_and_still_replaces_a_dead
         quorum.sleep(300_000).await;
 
         quorum.lose_if(|_, _, _, _| false);
-        quorum.sleep(5000).await;
+        quorum.sleep(7000).await;
         assert!(quorum.nodes.iter().all(|node| node.election().epoch == leadership.epoch()));
 
         quorum.cut_off.set(Some(leader));
         assert!(until_replaced(&quorum, leader).await < 2500);
+    });
+}
+
+#[test]
+fn a_black_hole_that_has_closed_does_not_prolong_the_next_one() {
+    let quorum = with_large_batches(3);
+    quorum.run(async {
+        let (leader, leadership) = quorum.settled().await;
+        quorum.cut_off.set(Some((leader + 1) % 3));
+        open_black_hole(&quorum, vec![leader]);
+        let _ = append_batch(&leadership, MIB, None).unwrap();
+        quorum.sleep(300_000).await;
+
+        quorum.cut_off.set(None);
+        quorum.lose_if(|_, _, _, _| false);
+        quorum.sleep(10_000).await;
+        let (leader, leadership) = quorum.settled().await;
+        open_black_hole(&quorum, vec![leader]);
+        let _ = append_batch(&leadership, MIB, None).unwrap();
+        assert_ne!(quorum.commit_within(6).await, leader);
     });
 }
 
@@ -74,7 +96,7 @@ fn a_voter_catches_up_within_seconds_however_long_its_fetches_were_lost() {
 
             quorum.lose_if(|_, _, _, _| false);
             let end = quorum.nodes[leader].ends().high_watermark;
-            quorum.timeout(4100, quorum.nodes[behind].loader().wait_for(end)).await.unwrap().unwrap();
+            quorum.timeout(6100, quorum.nodes[behind].loader().wait_for(end)).await.unwrap().unwrap();
         });
     }
 }
@@ -85,7 +107,7 @@ fn a_leader_whose_loader_is_stuck_says_so_and_leads_again_only_after_progress() 
     let is_stuck = |at: usize| matches!(quorum.nodes[at].obstacle(), Some(QuorumError::StuckLoader { .. }));
     quorum.run(async {
         let (old, _) = quorum.settled().await;
-        quorum.disks[old].is_loader_starved.store(true, Ordering::Relaxed);
+        quorum.starve(old, "kraftlog-loader");
         assert!(until_replaced(&quorum, old).await < 6000);
         quorum.sleep(1000).await;
         assert!(is_stuck(old));
@@ -99,7 +121,7 @@ fn a_leader_whose_loader_is_stuck_says_so_and_leads_again_only_after_progress() 
             assert_eq!(quorum.commit_within(4).await, leader);
         }
 
-        quorum.disks[old].is_loader_starved.store(false, Ordering::Relaxed);
+        quorum.starve(old, "");
         quorum.sleep(2000).await;
         assert!(!is_stuck(old));
         let _ = quorum.leadership().unwrap().1.resign();
@@ -108,25 +130,38 @@ fn a_leader_whose_loader_is_stuck_says_so_and_leads_again_only_after_progress() 
 }
 
 #[test]
-fn the_only_successor_of_a_leader_with_a_stuck_loader_has_its_last_record() {
+fn a_node_with_a_stuck_loader_leads_until_the_only_other_voter_has_its_records() {
     let quorum = with_no_ops();
     quorum.run(async {
         let (old, leadership) = quorum.settled().await;
         quorum.cut_off.set(Some((old + 1) % 3));
         quorum.way_ms.set(50);
-        quorum.disks[old].is_loader_starved.store(true, Ordering::Relaxed);
+        quorum.starve(old, "kraftlog-loader");
 
         while leadership.append([topic(&quorum.now_ms().to_string())]).is_ok() {
             quorum.sleep(20).await;
         }
-        assert_eq!(quorum.commit_within(5).await, (old + 2) % 3);
+        assert_eq!(quorum.commit_within(20).await, (old + 2) % 3);
+    });
+}
+
+#[test]
+fn a_leader_whose_log_begins_no_write_is_replaced() {
+    let quorum = Running::new(1, 3);
+    quorum.run(async {
+        let (old, leadership) = quorum.settled().await;
+        quorum.starve(old, "kraftlog-log");
+        let _ = leadership.append([topic("a")]).unwrap();
+
+        assert!(until_replaced(&quorum, old).await < 6000);
+        quorum.starve(old, "");
     });
 }
 
 #[test]
 fn a_leader_that_cannot_become_active_is_replaced() {
     let quorum = with_no_ops();
-    quorum.disks[0].is_loader_starved.store(true, Ordering::Relaxed);
+    quorum.starve(0, "kraftlog-loader");
     let _leadership = quorum.place.run(elect(&quorum.nodes[0], &[&quorum.nodes[1], &quorum.nodes[2]]));
 
     quorum.run(async { assert!(until_replaced(&quorum, 0).await < 6000) });
