@@ -12,7 +12,7 @@
 //! An election on slow disks takes minutes, so a node does not learn their speed by losing leaderships. The periods
 //! of a winner begin at the times of its election, and an epoch without a leader gets the time of four writes.
 //! A quick commit shows that the disks are sound again. The leader then gives its disk at most two first periods, and a
-//! silent majority one. It says nothing about the time of a large transfer.
+//! silent majority one. A follower shortens its period only with time, or if what it has waited for arrives quickly.
 
 use super::error::QuorumError;
 use super::leader::leadership::Leadership;
