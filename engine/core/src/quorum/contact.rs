@@ -3,6 +3,8 @@
 use super::error::QuorumError;
 use super::leader::leader_state::LeaderState;
 use crate::contents::observed::View;
+use crate::loader::Position;
+use crate::sync::period::Period;
 use crate::values::ids::{Endpoint, Epoch, Leader, NodeId, Offset};
 use std::collections::VecDeque;
 use std::sync::Weak;
@@ -39,6 +41,16 @@ pub(super) struct Contact {
     pub(super) obstacle: Option<QuorumError>,
     /// The last warnings since the node was served or elected.
     warnings: VecDeque<String>,
+}
+
+/// What a node keeps from one role to the next; see `progress.rs`.
+pub(super) struct Periods {
+    pub(super) disk: Period,
+    pub(super) loader: Period,
+    /// A leader waits this long for its majority, and a follower for a fetch.
+    pub(super) others: Period,
+    /// Where the loader was when this node has stepped down because of it.
+    pub(super) stuck_loader: Option<Position>,
 }
 
 /// What tasks wait for, apart from the log.

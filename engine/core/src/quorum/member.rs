@@ -1,10 +1,9 @@
 //! The handle of a started node: its open, its close, and its election. Its other calls are in the files of
 //! their roles.
 
-use super::contact::{Contact, News};
+use super::contact::{Contact, News, Periods};
 use super::error::QuorumError;
 use super::messages::{Answer, Cluster, Refusal};
-use super::progress::Periods;
 use crate::contents::log::Ends;
 use crate::contents::observed::Observed;
 use crate::contents::vote::VoteChange;

@@ -14,13 +14,14 @@
 //! A quick commit shows that the disks are sound again. The leader then gives its disk at most two first periods, and a
 //! silent majority one. A follower shortens its period only with time, or if what it has waited for arrives quickly.
 
+use super::contact::Periods;
 use super::error::QuorumError;
+use super::leader::leader_state::Checks;
 use super::leader::leadership::Leadership;
 use super::member::Member;
 use crate::error::EngineError;
-use crate::loader::Position;
 use crate::node::Timers;
-use crate::sync::period::{Period, Standstill};
+use crate::sync::period::Period;
 use crate::values::ids::Offset;
 use std::time::Duration;
 
@@ -30,30 +31,6 @@ const SLOW: Duration = Duration::from_millis(500);
 const WRITES_OF_ELECTION: u32 = 4;
 /// No election gets more time.
 const WAIT_MAX: Duration = Duration::from_secs(300);
-
-/// What a node keeps from one role to the next.
-pub(super) struct Periods {
-    disk: Period,
-    loader: Period,
-    /// A leader waits this long for its majority, and a follower for a fetch.
-    pub(super) others: Period,
-    /// Where the loader was when this node has stepped down because of it.
-    stuck_loader: Option<Position>,
-}
-
-/// What a leader remembers from one check to the next.
-#[derive(Default)]
-pub(super) struct Checks {
-    began_at: Duration,
-    /// The end of the log at the last check, or before the epoch.
-    last_end: Offset,
-    has_had_quick_commit: bool,
-    /// The end of the log when the majority has last moved, and that time.
-    majority: (Offset, Duration),
-    loader: Standstill<Position>,
-    /// The durable end, while appends are queued for a lane that does not begin to write them.
-    queue: Standstill<Offset>,
-}
 
 impl Periods {
     pub(super) fn new(timers: Timers) -> Periods {

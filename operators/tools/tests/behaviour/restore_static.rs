@@ -10,10 +10,10 @@ use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
 use kraftlog_tools::restore::{
     LogCopy, QuorumKind, RestoreError, RestorePlan, RestoreRequest, finish_interrupted,
 };
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 const OLD: &str = "lived-3.7.2/n1-stopped";
-const SEGMENT: &str = "00000000000000000000.log";
 const THREE: &str = "controller.quorum.voters=1@a:9093,2@b:9093,3@c:9093";
 
 /// Controller N has the directory `/N`.
@@ -26,6 +26,17 @@ fn config(node: i32, quorum: &str) -> NodeConfig {
 
 fn file(dir: &str, name: &str) -> PathBuf {
     Path::new(dir).join("__cluster_metadata-0").join(name)
+}
+
+/// The times of a fixture are years ahead of the simulated clock, so a restore begins a second segment.
+fn segments(machine: &Machine, dir: &str) -> BTreeMap<PathBuf, Vec<u8>> {
+    let mut files = machine.disk().files();
+    files.retain(|path, _| path.starts_with(file(dir, "")) && path.extension() == Some("log".as_ref()));
+    files
+}
+
+fn damage_segments(machine: &Machine, dir: &str) {
+    segments(machine, dir).keys().for_each(|path| machine.disk().write(path, b"damaged").unwrap());
 }
 
 /// `quorum-state` of three voters, as Kafka 3.7.2 writes it.
@@ -125,7 +136,7 @@ fn after_a_power_cut_at_any_step_two_controllers_get_the_same_log() {
             assert!((1_000_000_001_000..1_500_000_001_000).contains(&log.next_producer_id), "step {seed}");
             assert!(log.last_epoch > Epoch(1_000_000));
             assert_eq!(bytes(dir, "quorum-state"), vote(log.last_epoch));
-            assert!(bytes(dir, SEGMENT) == bytes("/1", SEGMENT));
+            assert!(segments(&machine, dir).into_values().eq(segments(&machine, "/1").into_values()));
         };
         // Kafka starts on a directory with this file. It must never find an empty log there.
         let can_start = |dir: &&str| machine.disk().read(&Path::new(dir).join("meta.properties")).is_some();
@@ -181,7 +192,7 @@ fn a_join_takes_back_no_record_and_no_vote_of_the_restored_quorum() {
     join(&machine, "/1").unwrap();
     lead(&machine, "/2");
     assert!(matches!(join(&machine, "/1"), Err(RestoreError::NotNeeded { .. })));
-    machine.disk().write(&file("/2", SEGMENT), b"damaged").unwrap();
+    damage_segments(&machine, "/2");
     machine.disk().write(&file("/2", "quorum-state"), &vote(Epoch(epoch.0 + 1))).unwrap();
     assert!(matches!(join(&machine, "/1"), Err(RestoreError::LaterEpoch { .. })));
     // A damaged log of the old quorum is replaced. Its other files show that this one was longer than the copy.
@@ -191,6 +202,6 @@ fn a_join_takes_back_no_record_and_no_vote_of_the_restored_quorum() {
     assert!(restore(&machine, config(2, THREE), "/1", accepting).unwrap().is_in_place());
 
     // The restored log itself has nothing to lose.
-    machine.disk().write(&file("/2", SEGMENT), b"damaged").unwrap();
+    damage_segments(&machine, "/2");
     assert!(join(&machine, "/1").unwrap().is_in_place());
 }

@@ -5,10 +5,11 @@ use super::draft_lock::DraftLock;
 use super::pauses::Pauses;
 use super::term::Term;
 use crate::contents::observed::Watch;
+use crate::loader::Position;
 use crate::quorum::messages::EndEpochRequest;
-use crate::quorum::progress::Checks;
 use crate::sync::Mutex;
 use crate::sync::line::Line;
+use crate::sync::period::Standstill;
 use crate::values::ids::Offset;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -27,6 +28,20 @@ pub(crate) struct LeaderState {
     pub(super) line: Line,
     /// With it, followers can fetch a batch during its sync.
     _watch: Watch,
+}
+
+/// What a leader remembers from one check to the next; see `quorum/progress.rs`.
+#[derive(Default)]
+pub(crate) struct Checks {
+    pub(crate) began_at: Duration,
+    /// The end of the log at the last check, or before the epoch.
+    pub(crate) last_end: Offset,
+    pub(crate) has_had_quick_commit: bool,
+    /// The end of the log when the majority has last moved, and that time.
+    pub(crate) majority: (Offset, Duration),
+    pub(crate) loader: Standstill<Position>,
+    /// The durable end, while appends are queued for a lane that does not begin to write them.
+    pub(crate) queue: Standstill<Offset>,
 }
 
 /// A high watermark, and when the leader has seen it.

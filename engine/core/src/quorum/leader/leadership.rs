@@ -2,7 +2,7 @@
 
 use super::draft::Draft;
 use super::encoded::Encoded;
-use super::leader_state::LeaderState;
+use super::leader_state::{Checks, LeaderState};
 use super::pauses::Pauses;
 use super::term::Term;
 use crate::contents::replicas::{Replica, Replicas};
@@ -10,7 +10,6 @@ use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
 use crate::quorum::member::{Candidacy, Member};
 use crate::quorum::messages::{BeginEpochRequest, EndEpochRequest};
-use crate::quorum::progress::Checks;
 use crate::values::election::ReplicaKey;
 use crate::values::ids::{Epoch, Leader, NodeId, Offset};
 use crate::values::outcome::append::AppendError;
