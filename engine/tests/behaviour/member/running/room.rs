@@ -130,7 +130,10 @@ fn a_release_of_room_wakes_only_the_writes_that_fit() {
     quorum.run(async {
         let (_, leadership) = quorum.settled().await;
         let write = async |_| {
-            let mut write = pin!(leadership.write(|_, records| Ok(records.push(NoOpRecord::default()))));
+            let mut write = pin!(leadership.write(|_, records| {
+                records.push(NoOpRecord::default());
+                Ok(())
+            }));
             let counted = poll_fn(|task| {
                 polls.update(|count| count + 1);
                 write.as_mut().poll(task)
