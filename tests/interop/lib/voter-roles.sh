@@ -38,7 +38,7 @@ starts_after() { # ID OFFSET
 voter_leads() {
     start_without_voter || return 1
     start_voter
-    send_snapshot && truncate_jvm || return 1
+    wait_until_followed && send_snapshot && truncate_jvm || return 1
 
     local attempt
     for ((attempt = 0; $(followed_epochs) < elections_min; attempt++)); do
