@@ -62,10 +62,6 @@ impl DraftLock {
         self.is_handing_over.load(Ordering::Acquire)
     }
 
-    pub(super) fn has_waiters(&self) -> bool {
-        self.waiters.has_waiters()
-    }
-
     /// Refuses each later step. One may still be running.
     pub(super) fn begin_hand_over(&self) {
         self.is_handing_over.store(true, Ordering::Release);
@@ -108,8 +104,11 @@ impl DraftLock {
     async fn when_free<T>(&self, step: impl FnOnce(Held<'_>) -> T) -> T {
         let mut step = Some(step);
         let attempt = |()| {
-            let draft =
-                if self.has_waiters() { self.draft.try_lock() } else { self.draft.try_lock_for(SHORT_STEP) };
+            let draft = if self.waiters.has_waiters() {
+                self.draft.try_lock()
+            } else {
+                self.draft.try_lock_for(SHORT_STEP)
+            };
 
             let held = Held { draft: draft?, _waiters: WakeOnDrop(&self.waiters) };
             step.take().map(|step| step(held))

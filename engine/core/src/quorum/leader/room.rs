@@ -3,15 +3,14 @@
 //! The lag of the loader is limited by time, because some records cost a thousand times as much as others. The leader notes its
 //! high watermark. 250 ms later, there is no room until the loader has reached that offset, and then the leader notes the next one. So
 //! the loader lacks at most the appends of half a second.
-//!
-//! Calls that must wait form a line, and only the first one watches the log. So a release wakes those that fit, and one more.
 
-use super::draft::{Draft, Room};
+use super::draft::Draft;
 use super::leader_state::LoaderGoal;
 use super::leadership::Leadership;
 use crate::error::EngineError;
 use crate::sync::turn::let_others_run;
 use std::ops::ControlFlow::{Break, Continue};
+use std::pin::pin;
 use std::time::Duration;
 
 /// Longer than a rest of the loader and the image after it, so that a loader which keeps up delays nobody.
@@ -45,45 +44,37 @@ impl Leadership {
         self.with_room(|_| ()).await
     }
 
-    /// Runs `step` at a moment when there is room, so that no other call can use it up first.
+    /// Runs `step` at a moment when there is room, so that no other call can use it up first. The calls that
+    /// keep waiting form a line, so that a release wakes only those that fit.
     pub(super) async fn with_room<T>(&self, step: impl FnOnce(&mut Draft) -> T) -> Result<T, EngineError> {
-        let (term, state, mut step) = (self.term(), self.state(), step);
-        let (mut lacking, mut place) = (None::<Room>, None);
+        self.state().line.wait(&**self.term().log.rt(), pin!(self.try_until_room(step))).await
+    }
+
+    async fn try_until_room<T>(&self, step: impl FnOnce(&mut Draft) -> T) -> Result<T, EngineError> {
+        let (term, mut step) = (self.term(), step);
         loop {
-            if place.is_none()
-                && (lacking.is_some() || state.draft.has_waiters() || self.overdue_goal().is_some())
-            {
-                place = Box::pin(state.line.first_place(&**term.log.rt())).await;
-            }
-            if let Some(room) = lacking {
-                term.wait_from(room.committed, |ends| room.exists(ends)).await?;
-            }
             self.wait_for_loader().await?;
 
             let attempt = self.with_draft(|draft| {
                 let room = draft.room(term);
-                Ok(if room.exists(term.log.ends()) {
-                    Break(step(draft))
-                } else {
-                    Continue((Some(room), step))
-                })
+                Ok(if room.exists(term.log.ends()) { Break(step(draft)) } else { Continue((room, step)) })
             });
 
-            (lacking, step) = match attempt.await? {
+            let room;
+            (room, step) = match attempt.await? {
                 Break(result) => return Ok(result),
                 Continue(again) => again,
             };
+            term.wait_from(room.committed, |ends| room.exists(ends)).await?;
         }
-    }
-
-    fn overdue_goal(&self) -> Option<LoaderGoal> {
-        let goal = *self.state().loader_goal.lock();
-        (self.term().log.rt().monotonic() >= goal.at + LOADER_LAG).then_some(goal)
     }
 
     /// Once in each `LOADER_LAG`, waits until the loader has reached its goal, and sets the next one.
     async fn wait_for_loader(&self) -> Result<(), EngineError> {
-        let (log, Some(goal)) = (&self.term().log, self.overdue_goal()) else { return Ok(()) };
+        let (log, goal) = (&self.term().log, *self.state().loader_goal.lock());
+        if log.rt().monotonic() < goal.at + LOADER_LAG {
+            return Ok(());
+        }
 
         // A loader that has stopped never catches up. `Member::run` reports that.
         let _ = Box::pin(self.unless_ended(self.member().loader().replayed(goal.committed))).await?;

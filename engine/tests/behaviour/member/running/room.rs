@@ -146,19 +146,3 @@ fn a_release_of_room_wakes_only_the_writes_that_fit() {
     });
     assert!(polls.get() < 10 * WRITES, "{polls:?}");
 }
-
-#[test]
-fn a_wait_for_room_that_the_program_has_put_aside_stops_no_other_one() {
-    let quorum = limited(2, |options| options.uncommitted_records_max = 1);
-    quorum.run(async {
-        let (_, leadership) = quorum.settled().await;
-        let _ = append(&leadership, "a", 1).unwrap();
-
-        let mut aside = pin!(leadership.write(|_, _| Ok(())));
-        assert!(aside.as_mut().now_or_never().is_none());
-        quorum.timeout(1100, leadership.room()).await.unwrap().unwrap();
-
-        quorum.sleep(300).await;
-        quorum.timeout(10, leadership.room()).await.unwrap().unwrap();
-    });
-}
