@@ -3,7 +3,8 @@
 //! Most waits end at the first event, and to wake all of those tasks at once is faster than one after the other. So a
 //! task joins the line only after it was woken in vain.
 //!
-//! A program may put a future aside without dropping it. So if the line does not move, the others leave it.
+//! A program may put a future aside without dropping it. So if the line does not move, the others leave it, and
+//! come back when it moves again.
 
 use crate::sync::budget::{Budget, Share};
 use crate::sync::{AtomicU64, Ordering};
@@ -32,20 +33,22 @@ impl Line {
     }
 
     pub(crate) async fn wait<T>(&self, rt: &dyn Rt, mut work: Pin<&mut impl Future<Output = T>>) -> T {
-        let mut polls = 0;
-        let early = poll_fn(|task| {
-            polls += 1;
-            match work.as_mut().poll(task) {
-                Poll::Pending if polls == POLLS_BEFORE_LINE => Poll::Ready(None),
-                polled => polled.map(Some),
+        loop {
+            let mut polls = 0;
+            let early = poll_fn(|task| {
+                polls += 1;
+                match work.as_mut().poll(task) {
+                    Poll::Pending if polls == POLLS_BEFORE_LINE => Poll::Ready(None),
+                    polled => polled.map(Some),
+                }
+            });
+            if let Some(done) = early.await {
+                return done;
             }
-        });
-        if let Some(done) = early.await {
-            return done;
+            if let Some(_place) = Box::pin(self.first_place(rt)).await {
+                return work.await;
+            }
         }
-
-        let _place = Box::pin(self.first_place(rt)).await;
-        work.await
     }
 
     /// The next task gets the place when the result is dropped. `None` after a standstill.

@@ -2,7 +2,7 @@
 
 use super::{Delay, Running};
 use crate::member::nodes::*;
-use futures_util::future::{FutureExt, join_all};
+use futures_util::future::{FutureExt, join, join_all};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use kraftlog::LogConfig;
 use kraftlog::codecs::metadata::NoOpRecord;
@@ -125,6 +125,11 @@ fn room_and_reads_let_other_tasks_run_also_if_they_need_not_wait() {
 
 #[test]
 fn a_release_of_room_wakes_only_the_writes_that_fit() {
+    // A long wait for one commit makes them leave the line for a while.
+    [0, 2200].into_iter().for_each(expect_few_polls);
+}
+
+fn expect_few_polls(slow_sync_ms: u64) {
     const WRITES: u32 = 200;
     let (quorum, polls) = (limited(2, |options| options.uncommitted_records_max = 2), Cell::new(0));
     quorum.run(async {
@@ -142,7 +147,17 @@ fn a_release_of_room_wakes_only_the_writes_that_fit() {
         };
 
         // Each future of this stream has a waker of its own.
-        FuturesUnordered::from_iter((0..WRITES).map(write)).count().await;
+        let writes = FuturesUnordered::from_iter((0..WRITES).map(write)).count();
+        let slow_sync = async {
+            while polls.get() < 4 * WRITES {
+                quorum.sleep(1).await;
+            }
+            (0..2).for_each(|at| quorum.delay(at, Delay { name: "", sync_ms: slow_sync_ms }));
+            quorum.sleep(100).await;
+            (0..2).for_each(|at| quorum.delay(at, Delay::default()));
+        };
+        join(writes, slow_sync).await;
     });
-    assert!(polls.get() < 10 * WRITES, "{polls:?}");
+    let polls_max = if slow_sync_ms == 0 { 10 } else { 15 };
+    assert!(polls.get() < polls_max * WRITES, "{polls:?}");
 }
