@@ -29,7 +29,7 @@ use super::own_partitions::FOR_JOIN;
 use super::quorum::QuorumKind;
 use super::request::RestoreRequest;
 use super::state::RestoredState;
-use crate::offline::{Finding, NodeReport, Relation};
+use crate::offline::{Finding, Relation};
 use kraftlog_core::{Epoch, Offset};
 use kraftlog_io::Disk;
 
@@ -120,12 +120,15 @@ pub(super) async fn own_loss(
 fn refuse_lost_end(request: &RestoreRequest, restored: &LogCopy) -> Result<(), RestoreError> {
     let dir = request.config.metadata_dir();
     // With a vote in the restored epoch, it is the restored log that is damaged.
-    let old = request.lost.iter().find(|log| log.path == dir && log.voted_epoch < Some(restored.last_epoch));
+    let mut damaged = request.lost.iter().chain(request.unusable.get(dir));
+    let old = damaged.find(|log| log.path == dir && log.voted_epoch < Some(restored.last_epoch));
     let newer = old.filter(|log| {
-        had_records_beyond(log.reached, log.map.recorded_epochs(), restored, restored.last_change())
+        // Records after a damaged one are a proof, too.
+        let reached = log.reached.max(log.position().map(|(_, end)| end));
+        had_records_beyond(reached, log.map.recorded_epochs(), restored, restored.last_change())
     });
 
-    match newer.and_then(NodeReport::lost_end) {
+    match newer.and_then(|log| log.lost_end().or(log.doubts().next())) {
         Some(finding) if !request.accept_loss => Err(RestoreError::Unsound {
             dir: dir.to_path_buf(),
             finding: Box::new(Finding { remedy: FOR_JOIN, ..finding.clone() }),

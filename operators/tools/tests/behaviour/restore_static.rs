@@ -192,16 +192,38 @@ fn a_join_takes_back_no_record_and_no_vote_of_the_restored_quorum() {
     join(&machine, "/1").unwrap();
     lead(&machine, "/2");
     assert!(matches!(join(&machine, "/1"), Err(RestoreError::NotNeeded { .. })));
-    damage_segments(&machine, "/2");
+    let first_segment = segments(&machine, "/2").into_keys().next().unwrap();
+    machine.disk().write(&first_segment, b"damaged").unwrap();
     machine.disk().write(&file("/2", "quorum-state"), &vote(Epoch(epoch.0 + 1))).unwrap();
     assert!(matches!(join(&machine, "/1"), Err(RestoreError::LaterEpoch { .. })));
     // A damaged log of the old quorum is replaced. Its other files show that this one was longer than the copy.
     machine.disk().write(&file("/2", "quorum-state"), &vote(Epoch(7))).unwrap();
+    assert!(matches!(join(&machine, "/1"), Err(RestoreError::Unsound { lacks_records: true, .. })));
+    damage_segments(&machine, "/2");
     assert!(matches!(join(&machine, "/1"), Err(RestoreError::Unsound { lacks_records: true, .. })));
     let accepting = |request: &mut RestoreRequest| (request.join, request.accept_loss) = (true, true);
     assert!(restore(&machine, config(2, THREE), "/1", accepting).unwrap().is_in_place());
 
     // The restored log itself has nothing to lose.
     damage_segments(&machine, "/2");
+    assert!(join(&machine, "/1").unwrap().is_in_place());
+}
+
+#[test]
+fn a_damaged_log_that_is_not_newer_than_the_copy_is_joined_without_a_question() {
+    let machine = machine(OLD);
+    let disk = machine.disk();
+    put(disk, OLD, Path::new("/2"));
+    disk.write(&file("/2", "quorum-state"), &vote(Epoch(1))).unwrap();
+    let identity = Path::new("/2/meta.properties");
+    let text = String::from_utf8(disk.read(identity).unwrap()).unwrap();
+    disk.write(identity, text.replace("node.id=1", "node.id=2").as_bytes()).unwrap();
+
+    let (path, mut bytes) = segments(&machine, "/2").pop_first().unwrap();
+    let middle = bytes.len() * 3 / 4;
+    bytes[middle] ^= 1;
+    disk.write(&path, &bytes).unwrap();
+
+    restore_first(&machine).unwrap();
     assert!(join(&machine, "/1").unwrap().is_in_place());
 }
