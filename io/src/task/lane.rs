@@ -7,7 +7,6 @@
 //! - A task that is dropped gives the lane to the helper. The helper first waits until the kernel has ended the calls in the ring.
 //! - If the runtime does not poll the task, the helper takes the lane (`seat.rs`).
 
-use super::linger::Linger;
 use super::mailbox::Mailbox;
 use super::seat::{Lane, Seat, Visit};
 use crate::executor::CatchPanic;
@@ -47,16 +46,9 @@ impl Helper {
             ended.unwrap_or_else(|panic| resume_unwind(panic));
         });
 
-        let mut linger = Linger::default();
         while self.run_until_move(&mut lane).await {
             lane = match self.seat.hand_over(lane) {
-                Ok(()) => {
-                    // A model of loom must not depend on the clock.
-                    if self.offer == Offer::Task && !cfg!(loom) {
-                        linger.until(|| !self.inbox.is_empty());
-                    }
-                    poll_fn(|context| self.poll_return(context, &mut is_look_due)).await
-                }
+                Ok(()) => poll_fn(|context| self.poll_return(context, &mut is_look_due)).await,
                 Err(lane) => lane,
             };
         }

@@ -50,10 +50,6 @@ impl<T> Mailbox<T> {
         Poll::Ready(state.values.pop_front())
     }
 
-    pub(super) fn is_empty(&self) -> bool {
-        self.0.lock().values.is_empty()
-    }
-
     /// Returns what was not received.
     pub(super) fn close(&self) -> VecDeque<T> {
         let closed = State { values: VecDeque::new(), receiver: None, is_closed: true };

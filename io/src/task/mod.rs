@@ -14,7 +14,6 @@
 //! If the executor drops the task or does not run it, the lane continues on the helper.
 
 mod lane;
-mod linger;
 mod local_executor;
 #[cfg(all(test, loom))]
 mod loom_models;
