@@ -56,6 +56,8 @@ pub(crate) struct ActiveSegment {
     /// Where the data ended when this process opened the segment, or after the last group that was too large for zeros. If all
     /// groups are large, zeros ahead would only write every block twice.
     last_large_end: u64,
+    /// The end of the last group that was too large to write zeros itself.
+    last_unzeroed_end: Option<u64>,
     index_file: Arc<dyn File>,
     time_index_file: Arc<dyn File>,
     index_entries_written: usize,
@@ -95,6 +97,7 @@ impl ActiveSegment {
             reserved: segment.bytes,
             zeroed: segment.bytes,
             last_large_end: segment.bytes,
+            last_unzeroed_end: None,
             index_file,
             time_index_file,
             index_entries_written,
@@ -126,6 +129,7 @@ impl ActiveSegment {
             reserved: 0,
             zeroed: 0,
             last_large_end: 0,
+            last_unzeroed_end: None,
             index_file,
             time_index_file,
             index_entries_written: 0,
@@ -249,17 +253,26 @@ impl ActiveSegment {
         config.segment_bytes_max.min(self.len_max) / SECTOR_BYTES * SECTOR_BYTES
     }
 
-    /// Where the zeros end that a group writes itself, if none are left. They become durable with it. `None` for a group that is too large.
+    /// Where the zeros end that a group writes itself, if none are left. They become durable with it. `None` for a group that is too large,
+    /// or that follows such a one.
     fn zeros_for_group(&mut self, written: u64, bytes: u64, most: u64) -> Option<u64> {
         let end = written + bytes;
         if bytes > most / GROUP_PART {
             self.last_large_end = end;
         }
-        if end <= self.zeroed || bytes > most / ZEROING_GROUP_PART {
+        if bytes > most / ZEROING_GROUP_PART {
+            self.last_unzeroed_end = Some(end);
+            return None;
+        }
+        if end <= self.zeroed {
             return None;
         }
 
-        Some(end + self.bytes_since_large(written).clamp(most / FEWEST_PART, zeros_under_load(bytes, most)))
+        // If small and larger groups take turns, the larger ones would use up the zeros, and each block would be written twice.
+        let follows_larger =
+            self.last_unzeroed_end.is_some_and(|larger| (larger..larger + step(most)).contains(&written));
+        let zeros = self.bytes_since_large(written).clamp(most / FEWEST_PART, zeros_under_load(bytes, most));
+        (!follows_larger).then_some(end + zeros)
     }
 
     /// The zeros to write while nothing is appended; `None` if there are enough.
