@@ -1,11 +1,14 @@
 //! Durable appends of 512 B and 4 KiB by 1 and 64 clients, with each back end, with the lane as a task, and with bare system calls.
+//! Then many small records at once, in a log of one's own records.
 
 use criterion::measurement::WallTime;
 use criterion::{BatchSize, BenchmarkGroup, Criterion, Throughput, criterion_group, criterion_main};
+use kraftlog::{LogConfig, MetadataLog};
 use kraftlog_benches::bare::{BareLog, Layout};
 use kraftlog_benches::runtime::{Runtime, TASK_WAYS};
 use kraftlog_benches::subject::{BACKENDS, Subject, refusal};
 use kraftlog_benches::{clients, input, place};
+use std::collections::VecDeque;
 use std::time::Duration;
 use tokio::task::spawn_local;
 
@@ -73,7 +76,7 @@ fn append(criterion: &mut Criterion) {
     }
 }
 
-/// The clients are tasks beside the lane of a watched log.
+/// The clients are tasks beside the lane.
 fn in_task(
     group: &mut BenchmarkGroup<'_, WallTime>,
     name: &str,
@@ -81,7 +84,6 @@ fn in_task(
     log: &Subject,
     batch: &[u8],
 ) {
-    let _watch = log.log().watch();
     let run = async |batches: Vec<Vec<Vec<u8>>>| {
         let tasks: Vec<_> = batches.into_iter().map(|own| spawn_local(client(log.clone(), own))).collect();
         for task in tasks {
@@ -116,5 +118,44 @@ fn together(log: &Subject, mut batches: impl FnMut() -> Vec<Vec<u8>>) {
     });
 }
 
-criterion_group!(benches, append);
+/// The runtime has a worker for each processor.
+fn many_records(criterion: &mut Criterion) {
+    const RECORDS: usize = 16_384;
+
+    let dir = place::fresh(env!("CARGO_TARGET_TMPDIR"));
+    let runtime = tokio::runtime::Builder::new_multi_thread().build().expect("a runtime");
+    let mut group = criterion.benchmark_group("many durable records");
+    group.sample_size(10).warm_up_time(Duration::from_millis(200)).measurement_time(Duration::from_secs(1));
+    group.throughput(Throughput::Elements(RECORDS as u64));
+
+    for (bytes, tasks, in_flight) in [(100, 1, 4096), (20, 256, 1), (1024, 256, 1)] {
+        let path = dir.path().join(bytes.to_string());
+        let opened = runtime.block_on(MetadataLog::open_alone(&path, LogConfig::for_own_records()));
+        let (log, _) = place::must(opened, &path);
+
+        group.bench_function(format!("{bytes} B/{tasks} tasks/{in_flight} in flight"), |bencher| {
+            bencher.iter(|| {
+                let spawn = |_| runtime.spawn(append_records(log.clone(), bytes, RECORDS / tasks, in_flight));
+                let all = Vec::from_iter((0..tasks).map(spawn));
+                all.into_iter().for_each(|task| runtime.block_on(task).expect("the client has not failed"));
+            });
+        });
+        place::must(runtime.block_on(log.close()), &path);
+    }
+    group.finish();
+}
+
+async fn append_records(log: MetadataLog, bytes: usize, count: usize, in_flight: usize) {
+    let (mut tickets, record, epoch) = (VecDeque::new(), vec![7; bytes], log.last_epoch());
+    for number in 1..=count {
+        tickets.push_back(log.append_records_when_possible(epoch, [&record]).await.expect("a valid record"));
+
+        let left = if number == count { 0 } else { in_flight - 1 };
+        for ticket in tickets.drain(..tickets.len().saturating_sub(left)) {
+            ticket.durable().await.expect("the disk takes it");
+        }
+    }
+}
+
+criterion_group!(benches, append, many_records);
 criterion_main!(benches);

@@ -158,12 +158,11 @@ impl Subject {
         must(self.append(batch).durable().await, &self.path);
     }
 
-    /// Appends one batch after the other from a task of tokio, while the log is watched, as a leader with followers does.
+    /// Appends one batch after the other from a task of tokio.
     pub fn append_from_tokio(&self, batches: Vec<Vec<u8>>) {
         thread_local! {
             static TOKIO: tokio::runtime::Runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
         }
-        let _watch = self.log.watch();
         TOKIO.with(|tokio| {
             tokio.block_on(async {
                 for batch in batches {

@@ -16,13 +16,13 @@ use kraftlog_io::sim::Machine;
 use std::hint::black_box;
 use tempfile::TempDir;
 
-/// Allocations of an append that is a group alone: the answer, which the ticket waits for, a future for the call of the disk, and
-/// sometimes one for the preparation of the group.
-const ALONE: usize = 3;
-/// Allocations of an append in a larger group: the answer, and the count of owners of its bytes.
-const IN_GROUP: usize = 2;
-/// Allocations of a larger group: its list of buffers, the list for the system call, and the futures.
-const PER_GROUP: usize = 5;
+/// Allocations of an append that is a group alone: the answer and its list of tasks, the lists of batches and of buffers, the count of
+/// owners of its bytes, the step that publishes it, a future for the call of the disk, and sometimes one for the preparation.
+const ALONE: usize = 8;
+/// Allocations of a large append in a group: the answer, the list of batches, and the count of owners. A small one has none.
+const LARGE_IN_GROUP: usize = 3;
+/// Allocations of a larger group: those of one append, the space for the small ones, and the list for the system call.
+const PER_GROUP: usize = ALONE + 4;
 /// Appends that are counted.
 const APPENDS: usize = 256;
 /// The log writes zeros ahead in steps of this size, and each one takes up to four calls of the disk.
@@ -122,8 +122,9 @@ fn an_append_makes_the_same_few_allocations_for_any_number_of_records() {
             let found = node.append(&batch, group);
             // The first steps are smaller.
             let zeros = (2 + APPENDS * bytes / ZERO_BYTES) * PER_STEP;
+            let each = if bytes > 4096 { LARGE_IN_GROUP } else { 0 };
             let appends =
-                if group == 1 { APPENDS * ALONE } else { APPENDS * IN_GROUP + APPENDS / group * PER_GROUP };
+                if group == 1 { APPENDS * ALONE } else { APPENDS * each + APPENDS / group * PER_GROUP };
             let expected = appends + zeros + GROWTH_MAX;
             println!("{records} records, groups of {group}: {found} allocations for {APPENDS} appends");
             assert!(found <= expected, "{found} allocations, expected at most {expected}");

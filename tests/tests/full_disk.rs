@@ -119,7 +119,6 @@ impl Filling {
     /// True if it was taken.
     fn append(&mut self, log: &MetadataLog, bytes: usize) -> bool {
         self.names += 1;
-        let _watch = self.names.is_multiple_of(2).then(|| log.watch());
         let name = format!("{}-{}", self.names, "n".repeat(bytes));
         let ticket = log.append_records(self.epoch, [record(&name)]);
         let ticket = ticket.unwrap_or_else(|error| panic!("{}; {}", chain(&error), self.context));

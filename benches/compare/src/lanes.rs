@@ -1,4 +1,4 @@
-//! The rows that compare the places of the log lane, on idle and on busy processors. Each of our logs has a `Watch`.
+//! The rows that compare the places of the log lane, on idle and on busy processors.
 
 use crate::shape::Shape;
 use crate::table::{Table, Unit};
@@ -17,7 +17,7 @@ pub(crate) const BUSY_LOOP: &str = "--busy-loop";
 const IDLE_SHAPES: [&str; 7] =
     ["1x1x64", "1x1x4096", "8x1x64", "8x1x4096", "64x1x64", "64x1x4096", "2048x1x64"];
 const BUSY_SHAPES: [&str; 3] = ["1x1x64", "8x1x64", "64x1x64"];
-const AUTO: Side = Side::Thread { choice: BackendChoice::Auto, is_watched: true };
+const AUTO: Side = Side::Thread (BackendChoice::Auto);
 /// With two, three, or four sides, each one starts equally often.
 const ROUNDS: usize = 12;
 
@@ -62,7 +62,6 @@ fn one_blocking_client(table: &mut Table<'_>, base: &Path, rounds: usize) {
     let turn = |choice| {
         in_new_dir(base, |dir| {
             let subject = Subject::create(dir, "log", choice);
-            let _watch = subject.log().watch();
             let spent = sustained::alone(|| subject.append_durably(batch.clone()));
             subject.close();
             spent

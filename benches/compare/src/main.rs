@@ -13,9 +13,8 @@
 //! `README.md` says how the sides differ. Rows that name no back end use `auto`, or that of `KRAFTLOG_IO`.
 //! *CPU* is the CPU time of the process for one operation, and *p99* is the median over the turns. The parts:
 //!
-//! - `async`: records per second. Each client is a task of tokio, and all run on one thread. *Watched*: the
-//!   log has a `Watch`, as the log of a leader with followers has. *Task*: such a log, whose lane is a task of
-//!   the clients' runtime: `uring` for the ring, and `auto` for the helper.
+//! - `async`: records per second. Each client is a task of tokio, and all run on one thread. *Task*: the
+//!   lane of the log is a task of the clients' runtime: `uring` for the ring, and `auto` for the helper.
 //! - `lanes`: these tasks beside a lane on a thread. *Busy* is beside one process with a busy loop for each
 //!   processor. The last row has one blocking client.
 //! - `blocking`: appends per second. Each client is a thread.

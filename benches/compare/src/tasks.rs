@@ -14,15 +14,15 @@ use std::path::Path;
 use writeahead::{SimpleFile, WriteAhead, WriteAheadOptions};
 
 pub(crate) const RIVAL: &str = "writeahead";
-/// Each of the seven sides starts one round.
-const ROUNDS: usize = 7;
+/// Each of the five sides starts two rounds.
+const ROUNDS: usize = 10;
 
 /// One way to use our log.
 #[derive(Clone, Copy)]
 pub(crate) enum Side {
     /// The log lane has a thread.
-    Thread { choice: BackendChoice, is_watched: bool },
-    /// The log lane is a task beside the clients. The log is watched.
+    Thread(BackendChoice),
+    /// The log lane is a task beside the clients.
     Task(NewRuntime),
 }
 
@@ -37,11 +37,7 @@ pub(crate) fn compare(table: &mut Table<'_>, base: &Path, shapes: &[Shape]) {
     for &shape in shapes {
         let mut sides = Vec::new();
         for &(backend, choice) in &backends {
-            sides.push((format!("async {shape}, {backend}"), Side::Thread { choice, is_watched: false }));
-            sides.push((
-                format!("async {shape}, {backend}, watched"),
-                Side::Thread { choice, is_watched: true },
-            ));
+            sides.push((format!("async {shape}, {backend}"), Side::Thread(choice)));
         }
         sides.extend(task_sides.iter().map(|(name, side)| (format!("async {shape}, {name}"), *side)));
 
@@ -65,8 +61,7 @@ pub(crate) fn task_sides() -> Vec<(&'static str, Side)> {
 }
 
 pub(crate) fn our_turn(dir: &Path, shape: Shape, side: Side) -> Spent {
-    let measure = |runtime: &Runtime, subject: &Subject, is_watched: bool| {
-        let _watch = is_watched.then(|| subject.log().watch());
+    let measure = |runtime: &Runtime, subject: &Subject| {
         let (log, epoch, records, dir) =
             (subject.log().clone(), subject.epoch(), shape.payload(), dir.to_path_buf());
 
@@ -77,15 +72,15 @@ pub(crate) fn our_turn(dir: &Path, shape: Shape, side: Side) -> Spent {
     };
 
     match side {
-        Side::Thread { choice, is_watched } => {
+        Side::Thread(choice) => {
             let subject = Subject::create(dir, "log", choice);
-            let spent = measure(&Runtime::tokio(), &subject, is_watched);
+            let spent = measure(&Runtime::tokio(), &subject);
             subject.close();
             spent
         }
         Side::Task(new_runtime) => {
             let runtime = new_runtime().expect("the runtime was available before");
-            Subject::with_task(&runtime, dir, |subject| measure(&runtime, subject, true))
+            Subject::with_task(&runtime, dir, |subject| measure(&runtime, subject))
         }
     }
 }

@@ -1,8 +1,8 @@
 //! Builds a batch at the end of a caller's vector, with the same bytes as Kafka's `BatchBuilder`.
 //!
 //! Invariant: the vector contains its old bytes, then space for a header, then complete records. A
-//! record that is refused changes nothing. If a builder is dropped before [`BatchBuilder::finish`],
-//! the vector has its old bytes again.
+//! record that is refused changes nothing. If a builder is dropped before [`BatchBuilder::finish`]
+//! or [`BatchBuilder::pause`], the vector has its old bytes again.
 
 use super::header::{Attributes, BATCH_BYTES_MAX, BatchHeader, FixedPut, HEADER_BYTES, LENGTH_OVERHEAD};
 use super::records::CONTROL_KEY_BYTES_MIN;
@@ -115,12 +115,29 @@ impl<'b> BatchBuilder<'b> {
     ///
     /// # Panics
     /// If the base offset is negative or above 2^63 - 2^31.
+    #[inline]
     pub fn new(buf: &'b mut Vec<u8>, mut options: BatchOptions) -> BatchBuilder<'b> {
         assert!((0..=BASE_OFFSET_MAX).contains(&options.base_offset), "base offset {}", options.base_offset);
         options.bytes_max = options.bytes_max.min(BYTES_MAX);
         let start = buf.len();
-        buf.resize(start + HEADER_BYTES, 0);
+        buf.extend_from_slice(&[0; HEADER_BYTES]);
         BatchBuilder { buf, start, options, count: 0, finished: false }
+    }
+
+    /// Continues the batch that [`pause`](BatchBuilder::pause) has left at the end of `buf`, with Kafka's size limit. The timestamp is
+    /// the `max_timestamp` of `header`.
+    ///
+    /// # Panics
+    /// If `buf` is shorter than the batch.
+    pub fn resume(buf: &'b mut Vec<u8>, header: &BatchHeader) -> BatchBuilder<'b> {
+        let Some(start) = buf.len().checked_sub(header.size()) else {
+            panic!("a batch of {} bytes in a vector of {}", header.size(), buf.len());
+        };
+        let options = BatchOptions {
+            control: header.is_control(),
+            ..BatchOptions::data(header.base_offset, header.leader_epoch, header.max_timestamp)
+        };
+        BatchBuilder { buf, start, options, count: header.records_count, finished: false }
     }
 
     /// Number of records.
@@ -228,13 +245,32 @@ impl<'b> BatchBuilder<'b> {
     ///
     /// # Panics
     /// If there is no record ([`BatchBuilder::is_empty`]): a KRaft batch is never empty.
+    #[inline]
     pub fn finish(mut self) -> BatchHeader {
+        let mut header = self.header();
+        header.seal(self.buf.get_mut(self.start..).unwrap_or_default());
+        self.finished = true;
+        header
+    }
+
+    /// Leaves the records in the vector, and returns their header without a CRC. They are no valid batch until
+    /// [`resume`](BatchBuilder::resume) and [`finish`](BatchBuilder::finish) have written that header.
+    ///
+    /// # Panics
+    /// As [`finish`](BatchBuilder::finish).
+    pub fn pause(mut self) -> BatchHeader {
+        self.finished = true;
+        self.header()
+    }
+
+    #[inline]
+    fn header(&self) -> BatchHeader {
         assert!(self.count > 0, "a batch at offset {} without records", self.options.base_offset);
         let size = self.size();
         let Ok(batch_length) = i32::try_from(size - LENGTH_OVERHEAD) else {
             panic!("a batch of {size} bytes, limit {}", self.options.bytes_max);
         };
-        let mut header = BatchHeader {
+        BatchHeader {
             base_offset: self.options.base_offset,
             batch_length,
             leader_epoch: self.options.leader_epoch,
@@ -247,10 +283,7 @@ impl<'b> BatchBuilder<'b> {
             producer_epoch: -1,
             base_sequence: -1,
             records_count: self.count,
-        };
-        header.seal(self.buf.get_mut(self.start..).unwrap_or_default());
-        self.finished = true;
-        header
+        }
     }
 
     /// Bytes that a batch of `batch_bytes` may still grow.
@@ -282,6 +315,7 @@ impl<'b> BatchBuilder<'b> {
 }
 
 impl Drop for BatchBuilder<'_> {
+    #[inline]
     fn drop(&mut self) {
         if !self.finished {
             self.buf.truncate(self.start);
@@ -291,6 +325,7 @@ impl Drop for BatchBuilder<'_> {
 
 /// Returns the size of a data record in a batch, length prefix included. `offset_delta` is the offset of the record
 /// minus that of the batch.
+#[inline]
 pub fn data_record_bytes(offset_delta: i32, value_bytes: usize) -> usize {
     Prefix::new(offset_delta, None, value_bytes).record_bytes
 }

@@ -12,11 +12,12 @@
 use crate::contents::log::Ends;
 use crate::contents::observed::{Observed, View};
 use crate::lane::patience::{Patience, Wait};
+use crate::lane::shared::answer::{Outcome, Outcomes};
 use crate::sync::budget::Budget;
 use crate::sync::fence::Fence;
 use crate::sync::oneshot::oneshot;
 use crate::sync::queue::{Queue, Woken};
-use crate::sync::{AtomicBool, Ordering};
+use crate::sync::{AtomicBool, AtomicU64, Ordering};
 use crate::values::error::QueueClosed;
 use crate::values::ids::Offset;
 use kraftlog_io::{IoError, Op};
@@ -24,6 +25,7 @@ use loom::future::block_on;
 use loom::thread;
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::task::{Context, Waker};
 use std::time::Duration;
 
 const PREEMPTIONS_MAX: usize = 3;
@@ -87,6 +89,13 @@ async fn serve(queue: &Queue<u32, (), Vec<u32>>, count: usize) -> Option<Vec<u32
     }
 }
 
+fn push(op: u32) -> impl FnOnce(&mut (), &mut VecDeque<u32>) -> Result<(), QueueClosed> {
+    move |(), waiting| {
+        waiting.push_back(op);
+        Ok(())
+    }
+}
+
 /// Serves the queue on a thread, until it is closed or two operations are done.
 fn start_lane(queue: &Arc<Queue<u32, (), Vec<u32>>>) -> thread::JoinHandle<Option<Vec<u32>>> {
     let queue = Arc::clone(queue);
@@ -106,7 +115,11 @@ fn a_lane_that_gathers_is_woken_by_the_last_operation_by_one_that_may_not_wait_a
             let other = Arc::clone(&queue);
             let client = thread::spawn(move || client(&other));
 
-            block_on(queue.gather(2, |op| *op > 0, Box::pin(std::future::pending())));
+            block_on(queue.gather(
+                2,
+                |ops, count| ops.len() >= count || ops.contains(&0),
+                Box::pin(std::future::pending()),
+            ));
             assert_eq!(queue.with(|(), waiting| waiting.len()), queued);
             client.join().expect("no panic");
         });
@@ -121,7 +134,7 @@ fn operations_are_done_once_by_the_lane_or_by_a_client_that_borrows_it() {
         let client = |op| {
             let queue = Arc::clone(&queue);
             move || {
-                let queued = queue.push_and_borrow_with(|(), _| Ok::<_, QueueClosed>((op, ())));
+                let queued = queue.change_and_borrow(push(op));
                 if let ((), Some(mut lane)) = queued.expect("open") {
                     let first = queue.with(|(), waiting| waiting.pop_front());
                     lane.get().extend(first);
@@ -171,7 +184,7 @@ fn a_lane_that_a_client_drops_ends_and_nothing_more_is_queued() {
     model(|| {
         let queue = Arc::new(Queue::new(()));
         let lane = start_lane(&queue);
-        let queued = queue.push_and_borrow_with(|(), _| Ok::<_, QueueClosed>((1, ())));
+        let queued = queue.change_and_borrow(push(1));
         match queued.expect("open").1 {
             Some(borrowed) => {
                 drop(borrowed);
@@ -209,20 +222,19 @@ fn a_push_during_the_close_is_taken_or_refused_never_lost() {
 }
 
 #[test]
-fn a_ticket_that_is_awaited_while_it_resolves_is_answered() {
+fn a_single_answer_that_is_awaited_while_it_is_sent_arrives() {
     model(|| {
         let (sender, receiver) = oneshot();
         let lane = thread::spawn(move || sender.send(5));
         assert_eq!(block_on(receiver.get()), Some(5));
         // The answer stays.
-        assert!(receiver.is_settled());
         assert_eq!(block_on(receiver.get()), Some(5));
         lane.join().expect("no panic");
     });
 }
 
 #[test]
-fn two_tasks_that_await_one_ticket_are_both_answered() {
+fn two_tasks_that_await_a_single_answer_both_get_it() {
     model(|| {
         let (sender, receiver) = oneshot();
         let receiver = Arc::new(receiver);
@@ -244,6 +256,86 @@ fn a_lane_that_ends_without_an_answer_ends_the_wait() {
         let lane = thread::spawn(move || drop(sender));
         assert_eq!(block_on(receiver.into_answer()), None);
         lane.join().expect("no panic");
+    });
+}
+
+/// Appends of one record each that share an answer. An `AppendOp` also has their bytes.
+struct Joined {
+    calls: usize,
+    end: Offset,
+    outcomes: Arc<Outcomes>,
+}
+
+/// As `Tail::push_batch`, and then `Ticket::durable`. The state of the queue is the next offset.
+fn append_and_wait(queue: &Queue<Joined, Offset>) -> (Offset, Outcome) {
+    let queued = queue.change(|next, waiting| {
+        *next = *next + 1;
+        if waiting.is_empty() {
+            waiting.push_back(Joined { calls: 0, end: *next, outcomes: Arc::new(Outcomes::new()) });
+        }
+
+        let open = &mut waiting[0];
+        (open.calls, open.end) = (open.calls + 1, *next);
+        Ok::<_, QueueClosed>((Arc::clone(&open.outcomes), open.calls - 1, *next))
+    });
+
+    let (outcomes, number, end) = queued.expect("open");
+    (end, block_on(outcomes.wait(number, end)))
+}
+
+#[test]
+fn an_append_that_joins_while_the_lane_takes_the_group_is_answered_after_its_own_sync() {
+    model(|| {
+        let (queue, synced) = (Arc::new(Queue::new(Offset::ZERO)), Arc::new(AtomicU64::new(0)));
+        let clients = [(); 2].map(|()| {
+            let (queue, synced) = (Arc::clone(&queue), Arc::clone(&synced));
+            thread::spawn(move || {
+                let (end, outcome) = append_and_wait(&queue);
+                assert!(matches!(outcome, Outcome::Durable));
+                assert!(synced.load(Ordering::Relaxed) >= end.0.cast_unsigned(), "{end} is not synced");
+            })
+        });
+
+        let mut taken: VecDeque<Joined> = VecDeque::new();
+        while synced.load(Ordering::Relaxed) < 2 && block_on(queue.take(&mut taken)) {
+            for op in taken.drain(..) {
+                synced.store(op.end.0.cast_unsigned(), Ordering::Relaxed);
+                op.outcomes.durable(op.end);
+            }
+        }
+        clients.into_iter().for_each(|client| client.join().expect("no panic"));
+    });
+}
+
+#[test]
+fn the_tickets_of_a_group_that_is_committed_only_in_part_get_their_own_outcomes() {
+    model(|| {
+        let outcomes = Arc::new(Outcomes::new());
+        let [first, second] = [0, 1].map(|number| {
+            let outcomes = Arc::clone(&outcomes);
+            thread::spawn(move || block_on(outcomes.wait(number, Offset(number as i64 + 1))))
+        });
+
+        outcomes.durable(Offset(1));
+        outcomes.end_others(Outcome::Abandoned);
+        assert!(matches!(first.join().expect("no panic"), Outcome::Durable));
+        assert!(matches!(second.join().expect("no panic"), Outcome::Abandoned));
+    });
+}
+
+#[test]
+fn two_tasks_that_await_one_ticket_are_both_answered() {
+    model(|| {
+        let outcomes = Arc::new(Outcomes::new());
+        let tasks = [(); 2].map(|()| {
+            let outcomes = Arc::clone(&outcomes);
+            thread::spawn(move || block_on(outcomes.wait(0, Offset(1))))
+        });
+
+        outcomes.durable(Offset(1));
+        for task in tasks {
+            assert!(matches!(task.join().expect("no panic"), Outcome::Durable));
+        }
     });
 }
 
@@ -426,5 +518,26 @@ fn bytes_that_are_given_back_reach_the_task_that_waits_for_them() {
         drop(share);
         holder.join().expect("no panic");
         assert_eq!(budget.used(), 0);
+    });
+}
+
+#[test]
+fn a_caller_that_waits_for_its_turn_gets_it_when_the_one_before_it_leaves_the_line() {
+    model(|| {
+        let budget = Arc::new(Budget::new(10));
+        let _held = budget.try_take(8).expect("nothing is taken yet");
+        let mut first = Box::pin(budget.take(5));
+        assert!(first.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
+
+        let second = {
+            let budget = Arc::clone(&budget);
+            thread::spawn(move || {
+                let mut turn = budget.turn();
+                block_on(turn.is_first());
+                block_on(turn.take(2)).bytes()
+            })
+        };
+        drop(first);
+        assert_eq!(second.join().expect("no panic"), 2);
     });
 }

@@ -39,6 +39,7 @@ pub(super) struct State {
     pub(super) image: Image,
     pub(super) rng: fastrand::Rng,
     steps: u64,
+    pub(super) prefers_one_step: bool,
     /// How often each file is open.
     open: BTreeMap<Inode, usize>,
     locked: BTreeSet<Inode>,
@@ -71,6 +72,7 @@ impl SimDisk {
             image,
             rng: fastrand::Rng::with_seed(seed),
             steps: 0,
+            prefers_one_step: false,
             open: BTreeMap::new(),
             locked: BTreeSet::new(),
         };
@@ -165,6 +167,12 @@ impl SimDisk {
     /// Limits the bytes that the disk can store; `None` removes the limit.
     pub fn set_capacity(&self, bytes: Option<u64>) {
         self.shared.state.lock().image.capacity_bytes = bytes;
+    }
+
+    /// Lets a log write and sync each group in one step, as with `RWF_DSYNC`. That makes only its own bytes durable, and each error is a
+    /// failed sync. By default, and on a copy of this disk, there are two steps.
+    pub fn set_prefers_one_step(&self, prefers_one_step: bool) {
+        self.shared.state.lock().prefers_one_step = prefers_one_step;
     }
 
     /// The number of steps so far.

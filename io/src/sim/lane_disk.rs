@@ -353,6 +353,10 @@ impl File for SimFile {
         })
     }
 
+    fn prefers_one_step(&self, _position: u64, _bytes: usize) -> bool {
+        self.handle.disk.with(|state| state.prefers_one_step)
+    }
+
     fn write_out<'a>(&'a self, range: Range<u64>) -> BoxFuture<'a, Result<()>> {
         Box::pin(self.run_sync(Some(range), true))
     }

@@ -9,7 +9,7 @@ use kraftlog::snapshot::{
 };
 use kraftlog::{
     Epoch, ErrorKind, Leader, LogConfig, MetadataLog, NodeId, Offset, Preallocation, SnapshotId, Ticket,
-    TruncateError, Watch,
+    TruncateError,
 };
 use kraftlog_codecs::batch::{BatchHeader, patch_offset_and_epoch};
 use kraftlog_codecs::quorum::{QuorumState, VersionData, Vote};
@@ -111,9 +111,6 @@ pub(crate) struct Node {
     leading: Option<Epoch>,
     /// The newest epoch in which this node appended. After a truncation, the log may not have it.
     newest_epoch: Epoch,
-    /// With a watch, the log writes and syncs in two steps; without one, in a single step. The configurations
-    /// have both.
-    watch: Option<Watch>,
 }
 
 /// The open log, if there is one.
@@ -139,6 +136,8 @@ impl Node {
         expect: Arc<Expect>,
         seed: u64,
     ) -> Node {
+        // The configurations have both ways to make a group durable.
+        disk.set_prefers_one_step(config.preallocation == Preallocation::None);
         let machine = Rc::new(Machine::with_disk(disk, latency, seed));
         let expect = Arc::new(Mutex::new(expect));
         let takes_time = latency != Latency::None;
@@ -150,7 +149,6 @@ impl Node {
             log: Live::default(),
             leading: None,
             newest_epoch: Epoch(0),
-            watch: None,
         }
     }
 
@@ -186,8 +184,6 @@ impl Node {
             Err(Wrong::Broken(why)) => return Err(Ended::Wrong(why)),
         };
         self.change(|expect| expect.opened(&found));
-        let is_watched = !matches!(self.config.preallocation, Preallocation::None);
-        self.watch = is_watched.then(|| log.watch());
         *self.log.lock() = Some(log);
         self.leading = None;
         Ok(())
@@ -259,7 +255,6 @@ impl Node {
             }
             Action::Clean => self.clean().await,
             Action::Reopen => {
-                self.watch = None;
                 let log = self.log.lock().take();
                 if let Some(log) = log {
                     let report = log
@@ -277,7 +272,6 @@ impl Node {
                 self.open().await
             }
             Action::DropAndOpen => {
-                self.watch = None;
                 let log = self.log.lock().take();
                 drop(log);
                 self.open().await

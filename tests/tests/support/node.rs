@@ -72,8 +72,6 @@ fn live_once(dir: &Path, way: Way) {
             scope.spawn(move || write(log, epoch, writer, ended));
         }
         for round in 0..ROUNDS {
-            // A log that is watched writes its groups in other steps.
-            let _watch = (round % 2 == 1).then(|| log.watch());
             std::thread::sleep(ROUND);
             freeze(&log, epoch, round);
             write_vote(&log, voted + 2 + i32::try_from(round).expect("few rounds"));

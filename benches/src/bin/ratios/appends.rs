@@ -8,7 +8,7 @@
 //!
 //! - *After a rest* is the only kind of row with pauses: 40 ms before each append. Such an append takes up to
 //!   four times as long on both sides. The disk and the CPU have to wake up, and the caches contain other data.
-//! - *One tokio task with a watch* is the case of an async leader. The lane writes for the task, so two threads
+//! - *One tokio task* is the case of an async leader. The lane writes for the task, so two threads
 //!   wake up for each append. In the other rows with one client, the client writes on its own thread
 //!   (`append_and_wait`).
 //! - *A follower fetches*: a second thread waits for each batch, and reads it before it is durable.
@@ -41,7 +41,7 @@ pub(crate) enum Client {
     ThreadAndFollower,
     /// [`CLIENTS`] threads.
     Threads,
-    /// A task of tokio, while the log is watched.
+    /// A task of tokio.
     Task,
     /// [`CLIENTS`] tasks.
     Tasks,
@@ -55,7 +55,6 @@ impl Client {
         in_new_dir(base, |dir| {
             let log = Subject::create(dir, "log", choice);
             let follower = (self == Client::ThreadAndFollower).then(|| log.start_follower());
-            let _watch = (self == Client::Task).then(|| log.log().watch());
 
             let spent = match self {
                 Client::Thread | Client::ThreadAndFollower => {
@@ -96,7 +95,7 @@ pub(crate) fn one_client(table: &mut Table, base: &Path, backend: &str, choice: 
     });
 
     for bytes in [SMALL_BATCH_BYTES, 4096] {
-        let what = format!("append {bytes} B, one tokio task with a watch");
+        let what = format!("append {bytes} B, one tokio task");
         table.add(what, backend, Unit::Time, Goal::None, || compare(Client::Task, bytes, Layout::Extended));
 
         let appends = table.rounds(100);

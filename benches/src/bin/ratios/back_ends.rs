@@ -36,10 +36,10 @@ pub(crate) fn one_by_one(table: &mut Table, base: &Path, backend: &str, choice: 
 
     for (what, bytes, client, goal) in [
         ("append 100 B, one thread that blocks", SMALL_BATCH_BYTES, Client::Thread, if_auto),
-        ("append 100 B, one tokio task with a watch", SMALL_BATCH_BYTES, Client::Task, goal),
-        ("append 4096 B, one tokio task with a watch", 4096, Client::Task, goal),
+        ("append 100 B, one tokio task", SMALL_BATCH_BYTES, Client::Task, goal),
+        ("append 4096 B, one tokio task", 4096, Client::Task, goal),
         ("append 100 B, 64 tasks", SMALL_BATCH_BYTES, Client::Tasks, goal),
-        ("append 1 MiB, one tokio task with a watch", 1 << 20, Client::Task, goal),
+        ("append 1 MiB, one tokio task", 1 << 20, Client::Task, goal),
     ] {
         let turn = |choice| client.turn(base, choice, bytes);
         table.add(what, backend, Unit::Time, goal, || {

@@ -176,13 +176,9 @@ impl Contents {
         contents
     }
 
-    /// Adds the batches of one append, which can be read from now on. `bytes` has exactly these batches.
-    pub(crate) fn append<'a>(
-        &mut self,
-        bytes: Bytes,
-        batches: impl Iterator<Item = &'a BatchSummary> + Clone,
-    ) {
-        for batch in batches.clone() {
+    /// Adds batches, which can be read from now on. `bytes` has exactly these batches.
+    pub(crate) fn append(&mut self, bytes: Bytes, batches: &[BatchSummary]) {
+        for batch in batches {
             assert!(batch.base() == self.end, "append at {}, the log ends at {}", batch.base(), self.end);
             let (_, active) = self.active_mut();
             let (segment, position) = (active.base, active.bytes);
@@ -206,7 +202,7 @@ impl Contents {
             }
             self.end = batch.next();
         }
-        self.recent.push(bytes, batches.map(|batch| &batch.header));
+        self.recent.push(bytes, batches.iter().map(|batch| &batch.header));
         self.check_end();
     }
 

@@ -119,7 +119,7 @@ fn apply(contents: &mut Contents, plain: &mut Plain, change: &Change) {
             builder.finish();
             let summary = BatchSummary::check(&Batch::check(&bytes).expect("valid"), 0, Reading::AsLeader);
             let (next, size) = (plain.end + i64::from(records), bytes.len() as u64);
-            contents.append(Bytes::from(bytes), std::iter::once(&summary.expect("valid")));
+            contents.append(Bytes::from(bytes), &[summary.expect("valid")]);
             plain.batches.push(PlainBatch { base: plain.end, next, epoch: plain.epoch, bytes: size });
             plain.end = next;
         }

@@ -37,8 +37,6 @@ pub(crate) struct Observed<T> {
     /// Sorted by id, because each client of a leader may wait here.
     waiting: Mutex<Vec<Entry>>,
     next_waiter: AtomicU64,
-    /// Number of [`Watch`]es.
-    watches: AtomicUsize,
     closed: AtomicBool,
 }
 
@@ -69,7 +67,6 @@ impl<T: View> Observed<T> {
             waiters: AtomicUsize::new(0),
             waiting: Mutex::new(Vec::new()),
             next_waiter: AtomicU64::new(0),
-            watches: AtomicUsize::new(0),
             closed: AtomicBool::new(false),
         }
     }
@@ -97,12 +94,6 @@ impl<T: View> Observed<T> {
 
     pub(crate) fn view(&self) -> T::Seen {
         self.with(View::view)
-    }
-
-    /// True if a task may act on an end that is not durable yet.
-    pub(crate) fn is_watched(&self) -> bool {
-        // A watch that begins a moment later sees the group when it is durable, as if it had begun later.
-        self.watches.load(Ordering::Relaxed) > 0
     }
 
     #[cfg(feature = "loader")]
@@ -216,9 +207,8 @@ impl<T> Drop for Waiter<'_, T> {
 /// Waits for changes of a log's offsets: for fetches of followers, and for tasks that act when something is durable
 /// or committed.
 ///
-/// While a watch of a log exists, the end of the log moves as soon as bytes can be read, and the durable end when they
-/// are on stable storage. Without a watch, both may move at the second moment. So a leader that replicates while it
-/// syncs keeps one.
+/// The end of the log moves as soon as bytes can be read, and the durable end when they are on stable storage. So a leader can
+/// replicate while it syncs.
 pub struct Watch {
     contents: Arc<Observed<Contents>>,
     seen: Ends,
@@ -226,7 +216,6 @@ pub struct Watch {
 
 impl Watch {
     pub(crate) fn new(contents: Arc<Observed<Contents>>) -> Watch {
-        contents.watches.fetch_add(1, Ordering::Relaxed);
         let seen = contents.view();
         Watch { contents, seen }
     }
@@ -265,11 +254,5 @@ impl Watch {
     /// Waits until the log ends at or after `end`. False if it is closed before.
     pub(crate) async fn reaches(&self, end: Offset) -> bool {
         self.contents.wait(|ends| (ends.end >= end).then_some(())).await.is_some()
-    }
-}
-
-impl Drop for Watch {
-    fn drop(&mut self) {
-        self.contents.watches.fetch_sub(1, Ordering::Relaxed);
     }
 }

@@ -81,7 +81,7 @@ impl Wait {
         self.present = present;
     }
 
-    pub(crate) fn missing(&self) -> usize {
+    fn missing(&self) -> usize {
         self.expected.saturating_sub(self.present)
     }
 }

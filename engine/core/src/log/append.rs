@@ -1,26 +1,20 @@
-//! Appending: as leader, and at given offsets. A follower queues its batches with the same step (`append_as_follower.rs`).
+//! Appending: as leader, and at given offsets. A follower's append is in `append_as_follower.rs`.
 //!
-//! Batches are checked on the caller's thread. Offsets are assigned in the same step in which a batch is queued, so the
-//! order of calls is the order in the log. Base offset and leader epoch are not covered by the CRC and are patched in
-//! place. Nothing is durable before the ticket says so.
+//! Batches are built and checked on the caller's thread, and then get their offsets (`enqueue.rs`). Nothing is durable before the
+//! ticket says so.
 
-use crate::contents::checked::Summaries;
 use crate::files::steps::now_ms;
-use crate::lane::shared::failure::{KnownFailures, Outcome};
-use crate::lane::shared::ops::{AnswerTo, AppendOp, LogOp};
+use crate::lane::shared::failure::KnownFailures;
 use crate::lane::shared::order::Order;
-use crate::lane::shared::state::BorrowedLane;
+use crate::log::enqueue::Tail;
 use crate::log::handle::MetadataLog;
 use crate::log::leader_batch::LeaderBatch;
 use crate::log::ticket::Ticket;
 use crate::sync::blocking::block_on;
 use crate::sync::budget::Share;
-use crate::sync::oneshot::{Receiver, oneshot};
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::append::{AppendError, Appended};
 use crate::values::outcome::epoch::LeaderChangeError;
-use kraftlog_codecs::batch::patch_offset_and_epoch;
-use std::sync::Arc;
 
 /// Space in the queue for one append. Dropping it unused gives the space back.
 #[derive(Debug)]
@@ -43,12 +37,23 @@ pub(crate) struct AsLeader {
     known: KnownFailures,
 }
 
-/// Who commits an append whose caller waits for it.
-pub(super) enum Queued<'a> {
-    /// The log lane.
-    Ticket(Ticket),
-    /// The caller, with the lane that it has borrowed.
-    Borrowed(BorrowedLane<'a>),
+impl AsLeader {
+    pub(super) fn check(self, order: &Order) -> Result<(), AppendError> {
+        order.check_leads(self.epoch, self.known)
+    }
+
+    /// Gives a batch of the leader the next offset, if `allow` accepts it.
+    #[inline]
+    pub(super) fn push<E: From<AppendError>>(
+        self,
+        tail: &mut Tail<'_>,
+        batch: &mut LeaderBatch,
+        allow: impl FnOnce(&Order) -> Result<(), E>,
+    ) -> Result<Ticket, E> {
+        self.check(tail.order)?;
+        allow(tail.order)?;
+        Ok(tail.push_batch(batch, self.epoch)?)
+    }
 }
 
 impl MetadataLog {
@@ -63,9 +68,9 @@ impl MetadataLog {
     /// failure when this call began. The log is unchanged after any error.
     pub fn append_as_leader(&self, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, AppendError> {
         let leader = self.as_leader(epoch);
-        let batch = self.check_leader_batch(batch)?;
+        let mut batch = self.check_leader_batch(batch)?;
         let share = self.take_share(batch.bytes.len())?;
-        self.queue_as_leader(share, leader, batch, |_| Ok(()))
+        self.queue_as_leader(share, leader, &mut batch, |_| Ok(()))
     }
 
     /// Builds one batch of encoded metadata records, with the time of the runtime's clock, and appends it as
@@ -80,13 +85,13 @@ impl MetadataLog {
         records: impl IntoIterator<Item = R>,
     ) -> Result<Ticket, AppendError> {
         let leader = self.as_leader(epoch);
-        let batch = self.build(epoch, records)?;
+        let mut batch = self.build(epoch, records)?;
         let share = self.take_share(batch.bytes.len())?;
-        self.queue_as_leader(share, leader, batch, |_| Ok(()))
+        self.queue_as_leader(share, leader, &mut batch, |_| Ok(()))
     }
 
     /// As [`append_records`](MetadataLog::append_records), but waits for space in the queue instead of failing with
-    /// [`AppendError::QueueFull`]. Returns when the batch is queued.
+    /// [`AppendError::QueueFull`]. Returns when the batch is queued. It reads the records only when no earlier call waits.
     ///
     /// # Errors
     /// Those of [`append_records`](MetadataLog::append_records).
@@ -166,8 +171,7 @@ impl MetadataLog {
         records: impl IntoIterator<Item = R>,
     ) -> Result<Appended, AppendError> {
         let leader = self.as_leader(epoch);
-        let batch = self.build(epoch, records)?;
-        block_on(&*self.shared().rt, self.append_until_durable(leader, batch))
+        block_on(&*self.shared().rt, self.append_until_durable(leader, || self.build(epoch, records)))
     }
 
     /// As [`append_records_and_wait`](MetadataLog::append_records_and_wait), with one complete batch.
@@ -180,7 +184,7 @@ impl MetadataLog {
     pub fn append_and_wait(&self, epoch: Epoch, batch: Vec<u8>) -> Result<Appended, AppendError> {
         let leader = self.as_leader(epoch);
         let batch = self.check_leader_batch(batch)?;
-        block_on(&*self.shared().rt, self.append_until_durable(leader, batch))
+        block_on(&*self.shared().rt, self.append_until_durable(leader, || Ok(batch)))
     }
 
     /// As [`append_records_when_possible`](MetadataLog::append_records_when_possible), if `allow` accepts the place of the batch
@@ -191,9 +195,12 @@ impl MetadataLog {
         records: impl IntoIterator<Item = R>,
         allow: impl FnOnce(&Order) -> Result<(), E>,
     ) -> Result<Ticket, E> {
-        let batch = self.build(leader.epoch, records)?;
-        let permit = self.reserve(batch.bytes.len()).await;
-        self.queue_as_leader(permit.share, leader, batch, allow)
+        // Of the callers that wait for space, only the first one has built its batch.
+        let mut turn = self.shared().budget.turn();
+        turn.is_first().await;
+        let mut batch = self.build(leader.epoch, records)?;
+        let share = turn.take(batch.bytes.len()).await;
+        self.queue_as_leader(share, leader, &mut batch, allow)
     }
 
     /// To be called first, before the call waits for anything.
@@ -209,7 +216,7 @@ impl MetadataLog {
     ) -> Result<(), E> {
         self.check_writable()?;
         self.shared().log_queue.with(|order, _| {
-            order.check_leads(leader.epoch, leader.known)?;
+            leader.check(order)?;
             allow(order)
         })
     }
@@ -255,7 +262,7 @@ impl MetadataLog {
     /// Those of [`append_as_leader`](MetadataLog::append_as_leader).
     pub fn try_append(&self, permit: Permit, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, AppendError> {
         let leader = self.as_leader(epoch);
-        let batch = self.check_leader_batch(batch)?;
+        let mut batch = self.check_leader_batch(batch)?;
         let bytes = batch.bytes.len();
 
         let mut share = permit.share;
@@ -265,14 +272,14 @@ impl MetadataLog {
             drop(share);
             share = self.take_share(bytes)?;
         }
-        self.queue_as_leader(share, leader, batch, |_| Ok(()))
+        self.queue_as_leader(share, leader, &mut batch, |_| Ok(()))
     }
 
     /// Appends the first batch of an epoch.
     pub(crate) fn append_first(&self, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, LeaderChangeError> {
-        let batch = self.check_leader_batch(batch)?;
+        let mut batch = self.check_leader_batch(batch)?;
         let share = self.take_share(batch.bytes.len())?;
-        self.queue_as_leader(share, self.as_leader(epoch), batch, |order| match order.leading {
+        self.queue_as_leader(share, self.as_leader(epoch), &mut batch, |order| match order.leading {
             Some(leading) if leading.start != order.next => {
                 Err(LeaderChangeError::NotFirst { epoch, start: leading.start, end: order.next })
             }
@@ -280,34 +287,14 @@ impl MetadataLog {
         })
     }
 
-    fn queue_as_leader<E: From<AppendError>>(
+    pub(super) fn queue_as_leader<E: From<AppendError>>(
         &self,
         share: Share,
         leader: AsLeader,
-        batch: LeaderBatch,
+        batch: &mut LeaderBatch,
         allow: impl FnOnce(&Order) -> Result<(), E>,
     ) -> Result<Ticket, E> {
-        self.queue(share, None, |order| place_as_leader(order, leader, batch, allow))
-    }
-
-    /// Queues a batch that continues the records up to `end`, and returns its own end. It gets no ticket, and
-    /// the lane may join it with its neighbours.
-    #[cfg(feature = "loader")]
-    pub(crate) fn queue_for_leadership(
-        &self,
-        share: Share,
-        epoch: Epoch,
-        end: Offset,
-        batch: LeaderBatch,
-    ) -> Result<Offset, AppendError> {
-        let leader = self.as_leader(epoch);
-        let step = self.queue_step(share, None, |order| {
-            place_as_leader(order, leader, batch, |order| order.check_ends_at(end))
-        });
-
-        let answer = AnswerTo::Leadership { joined_calls: Vec::new() };
-        let queued = self.shared().log_queue.push_with(|order| step(order, answer));
-        Ok(queued.map_err(|refused| refused.0)?.end())
+        self.enqueue(share, |tail| leader.push(tail, batch, allow))
     }
 
     /// Queues one batch at the offset that the caller assigned, for callers that number records themselves and decide
@@ -319,9 +306,10 @@ impl MetadataLog {
     /// [`append_as_leader`](MetadataLog::append_as_leader).
     pub fn append_at(&self, base: Offset, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, AppendError> {
         let known = self.shared().failures_received.now();
-        let batch = self.check_leader_batch(batch)?;
+        let mut batch = self.check_leader_batch(batch)?;
         let share = self.take_share(batch.bytes.len())?;
-        self.queue(share, None, |order| {
+        self.enqueue(share, |tail| {
+            let order = &*tail.order;
             check_place(order.next, order.last_epoch, base, epoch)?;
             if self.shared().config.is_alone && epoch > order.last_epoch {
                 return Err(AppendError::Alone);
@@ -332,92 +320,8 @@ impl MetadataLog {
             {
                 failure.refuse_if_unknown(epoch, known)?;
             }
-            place(batch, base, epoch)
+            tail.push_batch(&mut batch, epoch)
         })
-    }
-
-    /// Queues checked batches; `place` decides on their offsets in the same step.
-    pub(super) fn queue<E: From<AppendError>>(
-        &self,
-        share: Share,
-        high_watermark: Option<Offset>,
-        place: impl FnOnce(&mut Order) -> Result<(Vec<u8>, Summaries), E>,
-    ) -> Result<Ticket, E> {
-        let (sender, receiver) = oneshot();
-        let step = self.queue_step(share, high_watermark, place);
-        let queued = self.shared().log_queue.push_with(|order| step(order, AnswerTo::Ticket(sender)));
-        Ok(self.ticket(queued.map_err(|refused| refused.0)?, receiver))
-    }
-
-    /// Queues the batch of a caller that waits for it. If the log lane sleeps, the caller gets it, and must let it serve the queue.
-    pub(super) fn queue_or_borrow<E: From<AppendError>>(
-        &self,
-        share: Share,
-        place: impl FnOnce(&mut Order) -> Result<(Vec<u8>, Summaries), E>,
-    ) -> Result<Queued<'_>, E> {
-        let step = self.queue_step(share, None, place);
-        let mut receiver = None;
-        let queued = self.shared().log_queue.push_and_borrow_with(|order, is_borrowed| {
-            if is_borrowed {
-                return step(order, AnswerTo::Borrower);
-            }
-            let (sender, new) = oneshot();
-            receiver = Some(new);
-            step(order, AnswerTo::BlockedThread(sender))
-        });
-        match (queued.map_err(|refused| refused.0)?, receiver) {
-            ((_, Some(lane)), _) => Ok(Queued::Borrowed(lane)),
-            ((appended, None), Some(receiver)) => Ok(Queued::Ticket(self.ticket(appended, receiver))),
-            ((_, None), None) => unreachable!("a caller without the lane has a ticket"),
-        }
-    }
-
-    fn ticket(&self, appended: Appended, receiver: Receiver<Outcome>) -> Ticket {
-        let shared = self.shared();
-        Ticket {
-            appended,
-            answer: receiver,
-            ending: Arc::clone(&shared.ending),
-            rt: Arc::clone(&shared.rt),
-            log: shared.contents.identity(),
-        }
-    }
-
-    /// The step in which batches get their offsets and are queued.
-    fn queue_step<E: From<AppendError>>(
-        &self,
-        share: Share,
-        high_watermark: Option<Offset>,
-        place: impl FnOnce(&mut Order) -> Result<(Vec<u8>, Summaries), E>,
-    ) -> impl FnOnce(&mut Order, AnswerTo) -> Result<(LogOp, Appended), Refused<E>> {
-        let shared = self.shared();
-        let called = shared.rt.monotonic();
-        move |order, answer| {
-            if let Some(fenced) = shared.fenced() {
-                return Err(Refused(AppendError::Fenced(fenced.clone()).into()));
-            }
-            if order.holds > 0 {
-                return Err(Refused(AppendError::Truncated.into()));
-            }
-            let (bytes, batches) = place(order).map_err(Refused)?;
-            let appended = Appended {
-                first: batches.first().base(),
-                last: batches.last().next() - 1,
-                epoch: batches.last().epoch(),
-            };
-            let data_end_before = order.data_end;
-            order.next = batches.last().next();
-            if batches.iter().any(|batch| !batch.header.is_control()) {
-                order.data_end = order.next;
-            }
-            order.last_epoch = order.last_epoch.max(appended.epoch);
-            // After a batch of a newer epoch, no batch of the old one may follow, or no open would accept the log.
-            order.leading = order.leading.filter(|leading| leading.epoch >= order.last_epoch);
-            let bytes = order.small_batches.pack(bytes);
-            let op =
-                AppendOp { bytes, batches, appended, data_end_before, high_watermark, share, called, answer };
-            Ok((LogOp::Append(op), appended))
-        }
     }
 
     pub(crate) fn take_share(&self, bytes: usize) -> Result<Share, AppendError> {
@@ -436,40 +340,6 @@ impl MetadataLog {
     pub(crate) fn now_ms(&self) -> i64 {
         now_ms(&*self.shared().rt)
     }
-}
-
-/// An error of the caller's type, or a closed queue.
-struct Refused<E>(E);
-
-impl<E: From<AppendError>> From<crate::values::error::QueueClosed> for Refused<E> {
-    fn from(closed: crate::values::error::QueueClosed) -> Refused<E> {
-        Refused(AppendError::from(closed).into())
-    }
-}
-
-/// Gives a batch of the leader the next offset, if `allow` accepts it.
-pub(super) fn place_as_leader<E: From<AppendError>>(
-    order: &Order,
-    leader: AsLeader,
-    batch: LeaderBatch,
-    allow: impl FnOnce(&Order) -> Result<(), E>,
-) -> Result<(Vec<u8>, Summaries), E> {
-    order.check_leads(leader.epoch, leader.known)?;
-    allow(order)?;
-    Ok(place(batch, order.next, leader.epoch)?)
-}
-
-/// Gives one batch its offset and epoch.
-fn place(batch: LeaderBatch, base: Offset, epoch: Epoch) -> Result<(Vec<u8>, Summaries), AppendError> {
-    let LeaderBatch { mut bytes, summary } = batch;
-    if base.0.checked_add(i64::from(summary.header.records_count)).is_none() {
-        return Err(AppendError::OffsetsUsedUp { end: base });
-    }
-
-    patch_offset_and_epoch(&mut bytes, base.0, epoch.0);
-    let mut batches = Summaries::new(summary);
-    batches.place(base, epoch);
-    Ok((bytes, batches))
 }
 
 /// Whether a batch of `epoch` at the offset `base` continues a log that ends at `end` in the epoch `last`.

@@ -1,6 +1,6 @@
 //! The append of a follower: batches with the offsets and epochs that the leader has given them.
 
-use crate::contents::checked::{BatchSummary, Reading, Summaries};
+use crate::contents::checked::{BatchSummary, Reading};
 use crate::log::append::check_place;
 use crate::log::handle::MetadataLog;
 use crate::log::leader_batch::check_fits_segment;
@@ -87,7 +87,8 @@ impl MetadataLog {
             return Err(AppendError::Empty);
         }
         let reading = if self.shared().config.check_records { Reading::AsOpen } else { Reading::Nothing };
-        let Some((batches, len)) = check_follower_batches(epoch, &bytes, reading)? else {
+        let (batches, len) = check_follower_batches(epoch, &bytes, reading)?;
+        let Some((base, first_epoch)) = batches.first().map(|first| (first.base(), first.epoch())) else {
             return Ok(FollowerAppend::Skipped);
         };
         check_fits_segment(len, SEGMENT_BYTES_MAX)?;
@@ -95,7 +96,8 @@ impl MetadataLog {
         // A copy, because the caller's buffer may be much larger, and the log keeps recent batches in memory.
         let bytes = bytes[..len].to_vec();
         let has_node_id = self.shared().config.node_id.is_some();
-        let queued = self.queue(share, answered.map(|answered| answered.high_watermark), |order| {
+        let queued = self.enqueue(share, |tail| {
+            let order = &mut *tail.order;
             if let Some(leading) = order.leading
                 && leading.epoch >= epoch
             {
@@ -110,7 +112,7 @@ impl MetadataLog {
                 let has_ended = order.leading.is_none() && empty == Some(order.last_epoch);
                 if has_ended { contents.last_written_epoch() } else { order.last_epoch }
             });
-            check_place(order.next, last_epoch, batches.first().base(), batches.first().epoch())?;
+            check_place(order.next, last_epoch, base, first_epoch)?;
             // Another leader has replaced the last records since the request, and the log ends at the same offset again.
             if let Some(Answered { asked, .. }) = answered
                 && asked.end_offset == order.next
@@ -122,7 +124,7 @@ impl MetadataLog {
             order.last_epoch = last_epoch;
             // A node that follows a newer leader leads no older epoch.
             order.end_leadership();
-            Ok((bytes, batches))
+            Ok(tail.push_fetched(bytes, batches, answered.map(|answered| answered.high_watermark)))
         });
         match queued {
             Ok(ticket) => Ok(FollowerAppend::Queued(ticket)),
@@ -132,13 +134,13 @@ impl MetadataLog {
     }
 }
 
-/// The batches up to the first one that a follower of `epoch` does not take, and their length. `None` if there are none.
+/// The batches up to the first one that a follower of `epoch` does not take, and their length.
 fn check_follower_batches(
     epoch: Epoch,
     bytes: &[u8],
     reading: Reading,
-) -> Result<Option<(Summaries, usize)>, AppendError> {
-    let mut found: Option<Summaries> = None;
+) -> Result<(Vec<BatchSummary>, usize), AppendError> {
+    let mut found: Vec<BatchSummary> = Vec::new();
     let mut position = 0;
     while position < bytes.len() {
         let bad = |cause| AppendError::BadBatch { position, cause };
@@ -160,13 +162,10 @@ fn check_follower_batches(
         }
         let summary = BatchSummary::check(&batch, position, reading)?;
         position += header.size();
-        match &mut found {
-            None => found = Some(Summaries::new(summary)),
-            Some(found) => {
-                check_place(found.last().next(), found.last().epoch(), summary.base(), summary.epoch())?;
-                found.push(summary);
-            }
+        if let Some(last) = found.last() {
+            check_place(last.next(), last.epoch(), summary.base(), summary.epoch())?;
         }
+        found.push(summary);
     }
-    Ok(found.map(|found| (found, position)))
+    Ok((found, position))
 }

@@ -4,8 +4,7 @@
 //! append, these two wake-ups take longer than everything else except the disk. So if the lane sleeps, the client borrows it and
 //! commits the append on its own thread, with the same steps. If the lane is busy, the append waits in the queue as usual.
 
-use crate::lane::shared::failure::Failed;
-use crate::log::append::{AsLeader, Queued, place_as_leader};
+use crate::log::append::AsLeader;
 use crate::log::handle::MetadataLog;
 use crate::log::leader_batch::LeaderBatch;
 use crate::sync::Mutex;
@@ -27,34 +26,32 @@ impl MetadataLog {
         epoch: crate::values::ids::Epoch,
         batch: Vec<u8>,
     ) -> Result<Appended, AppendError> {
-        self.append_until_durable(self.as_leader(epoch), self.check_leader_batch(batch)?).await
+        self.append_until_durable(self.as_leader(epoch), || self.check_leader_batch(batch)).await
     }
 
     /// Not for a future that may be dropped: the log lane would end with it.
     pub(super) async fn append_until_durable(
         &self,
         leader: AsLeader,
-        batch: LeaderBatch,
+        build: impl FnOnce() -> Result<LeaderBatch, AppendError>,
     ) -> Result<Appended, AppendError> {
-        let share = self.shared().budget.take(batch.bytes.len()).await;
-        let queued = self.queue_or_borrow(share, |order| {
-            place_as_leader(order, leader, batch, |_| Ok::<_, AppendError>(()))
-        })?;
-        match queued {
-            Queued::Ticket(ticket) => ticket.durable().await,
-            Queued::Borrowed(mut lane) => {
-                match AssertUnwindSafe(lane.get().serve_borrower()).catch_unwind().await {
-                    Ok((answer, has_more)) => {
-                        lane.give_back(has_more);
-                        answer.map_err(Failed::deliver)
-                    }
-                    Err(panic) => {
-                        lane.get().borrowers_panic = Some(Mutex::new(panic));
-                        lane.give_back(true);
-                        Err(self.shared().ending.reason().await.into())
-                    }
+        let mut turn = self.shared().budget.turn();
+        turn.is_first().await;
+        let mut batch = build()?;
+        let share = turn.take(batch.bytes.len()).await;
+
+        let (ticket, lane) =
+            self.enqueue_and_borrow(share, |tail| leader.push(tail, &mut batch, |_| Ok(())))?;
+
+        if let Some(mut lane) = lane {
+            match AssertUnwindSafe(lane.get().serve_borrower()).catch_unwind().await {
+                Ok(has_more) => lane.give_back(has_more),
+                Err(panic) => {
+                    lane.get().borrowers_panic = Some(Mutex::new(panic));
+                    lane.give_back(true);
                 }
             }
         }
+        ticket.durable().await
     }
 }

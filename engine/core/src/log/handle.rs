@@ -101,7 +101,7 @@ use std::sync::Arc;
 ///
 /// 1. Call [`become_leader`](Self::become_leader), when you have counted a majority.
 /// 2. In other tasks, call [`answer_fetch`](Self::answer_fetch) and [`snapshot_bytes`](Self::snapshot_bytes) for the followers. To delay an empty answer, wait
-///    with a [`watch`](Self::watch). Keep one watch for as long as you lead: then followers can get a batch during its sync.
+///    with a [`watch`](Self::watch). Followers can get a batch during its sync.
 /// 3. Call [`update_high_watermark`](Self::update_high_watermark) when a majority of the voters has all records below an offset, and the first batch of your epoch
 ///    is among them. Count a follower at its last fetch in your epoch that got the answer `Records`. **Count the leader at [`durable_end`](Self::durable_end).**
 ///    The log checks none of this.

@@ -1,4 +1,4 @@
-//! Builds and checks a batch that this node writes, on the caller's thread. `append.rs` gives it its place in the log.
+//! Builds and checks a batch that this node writes, on the caller's thread. `enqueue.rs` gives it its place in the log.
 
 use crate::contents::checked::{BatchSummary, Reading};
 use crate::values::config::LogConfig;
@@ -29,6 +29,7 @@ impl LeaderBatch {
     }
 
     /// Builds a batch of encoded records, and checks everything except the CRC that it has just computed.
+    #[inline]
     pub(crate) fn build<R: AsRef<[u8]>>(
         config: &LogConfig,
         epoch: Epoch,
@@ -36,7 +37,8 @@ impl LeaderBatch {
         records: impl IntoIterator<Item = R>,
     ) -> Result<LeaderBatch, AppendError> {
         let mut records = records.into_iter().peekable();
-        let first_bytes = records.peek().ok_or(AppendError::Empty)?.as_ref().len();
+        let Some(first) = records.peek() else { return Err(AppendError::Empty) };
+        let first_bytes = first.as_ref().len();
         let likely_bytes = batch_bytes_if_equal(first_bytes, &records);
         let mut bytes = Vec::with_capacity(likely_bytes.min(config.batch_bytes_max));
 
@@ -50,17 +52,24 @@ impl LeaderBatch {
             }
         }
 
-        let count = builder.finish().records_count;
-        if count > config.batch_records_max {
-            return Err(too_large(config, bytes.len(), count));
+        let header = builder.finish();
+        if header.records_count > config.batch_records_max {
+            return Err(too_large(config, bytes.len(), header.records_count));
         }
+        check_fits_segment(bytes.len(), config.segment_bytes_max)?;
 
-        let summary = check_records(config, &parse(config, &bytes)?)?;
+        let summary = if config.check_records {
+            check_records(config, &Batch::parse(&bytes).map_err(bad_batch)?)?
+        } else {
+            // The builder has checked all the rest.
+            BatchSummary { header, effects: None }
+        };
         Ok(LeaderBatch::new(bytes, summary))
     }
 
+    #[inline]
     fn new(mut bytes: Vec<u8>, summary: BatchSummary) -> LeaderBatch {
-        // The limits of the queue and of the cache count only the length.
+        // The limit of the queue counts only the length.
         if bytes.capacity() / 2 > bytes.len() {
             bytes.shrink_to_fit();
         }
@@ -68,6 +77,7 @@ impl LeaderBatch {
     }
 }
 
+#[inline]
 pub(super) fn check_fits_segment(bytes: usize, segment_bytes_max: u64) -> Result<(), AppendError> {
     if bytes as u64 > segment_bytes_max {
         return Err(AppendError::LargerThanSegment { bytes, segment_bytes_max });

@@ -2,8 +2,10 @@
 
 use crate::contents::log::{Contents, Ends};
 use crate::contents::replicas::{Moment, Replicas, voter_of};
+use crate::lane::shared::small_records::SmallRecords;
 use crate::log::fetch::{FetchAnswer, validate_fetch};
 use crate::log::handle::MetadataLog;
+use crate::log::leader_batch::LeaderBatch;
 use crate::sync::budget::Share;
 use crate::values::election::{ReplicaKey, distinct_voters};
 use crate::values::error::{QueueClosed, reason};
@@ -77,6 +79,37 @@ impl MetadataLog {
             None if has_room() => Ok(budget.take_anyway(bytes)),
             None => Err(AppendError::QueueFull { waiting: budget.used(), limit: budget.limit() }),
         }
+    }
+
+    /// Queues a batch that continues the records up to `end`, and returns its own end.
+    pub(crate) fn queue_own_batch(
+        &self,
+        share: Share,
+        epoch: Epoch,
+        end: Offset,
+        batch: &mut LeaderBatch,
+    ) -> Result<Offset, AppendError> {
+        // The clients of a `Leadership` wait for the high watermark, and a failure ends it. So nobody needs the ticket.
+        Ok(self
+            .queue_as_leader(share, self.as_leader(epoch), batch, |order| order.check_ends_at(end))?
+            .appended
+            .end())
+    }
+
+    /// As [`queue_own_batch`](MetadataLog::queue_own_batch), for records that may share a batch with their neighbours.
+    pub(crate) fn queue_small_records<'a>(
+        &self,
+        share: Share,
+        epoch: Epoch,
+        end: Offset,
+        records: SmallRecords<impl ExactSizeIterator<Item = &'a [u8]>>,
+    ) -> Result<Offset, AppendError> {
+        let leader = self.as_leader(epoch);
+        self.enqueue(share, |tail| {
+            leader.check(tail.order)?;
+            tail.order.check_ends_at(end)?;
+            tail.push_records(records, epoch)
+        })
     }
 
     /// True if a committed record of this epoch ends at `end`.

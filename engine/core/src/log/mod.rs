@@ -10,6 +10,7 @@ mod committed;
 pub(crate) mod conflict;
 pub(crate) mod delete;
 pub(crate) mod election;
+mod enqueue;
 pub(crate) mod epoch;
 pub(crate) mod fetch;
 pub(crate) mod handle;

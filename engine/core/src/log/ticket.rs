@@ -1,12 +1,10 @@
 //! What an append returns at once, and the waits until it can be read and is durable.
 
-use crate::contents::observed::{Identity, Watch};
-use crate::lane::shared::failure::{Failed, Outcome};
+use crate::contents::observed::Watch;
+use crate::lane::shared::answer::{Answer, Outcome};
 use crate::sync::blocking::block_on;
-use crate::sync::ending::Ending;
-use crate::sync::oneshot::Receiver;
+use crate::sync::{AtomicBool, Ordering};
 use crate::values::outcome::append::{AppendError, Appended};
-use kraftlog_io::Rt;
 use std::fmt;
 use std::future::poll_fn;
 use std::pin::pin;
@@ -20,13 +18,18 @@ use std::task::Poll;
 #[must_use = "nothing is durable before the ticket says so"]
 pub struct Ticket {
     pub(crate) appended: Appended,
-    pub(crate) answer: Receiver<Outcome>,
-    pub(crate) ending: Arc<Ending>,
-    pub(crate) rt: Arc<dyn Rt>,
-    pub(crate) log: Identity,
+    answer: Arc<Answer>,
+    /// Among the appends that share the answer.
+    number: usize,
+    has_returned_error: AtomicBool,
 }
 
 impl Ticket {
+    #[inline]
+    pub(super) fn new(appended: Appended, (answer, number): (Arc<Answer>, usize)) -> Ticket {
+        Ticket { appended, answer, number, has_returned_error: AtomicBool::new(false) }
+    }
+
     /// First and last offset, assigned when the append was queued. They are final unless the ticket fails.
     pub fn offsets(&self) -> std::ops::RangeInclusive<i64> {
         self.appended.first.0..=self.appended.last.0
@@ -42,9 +45,12 @@ impl Ticket {
     /// Dropping the future loses nothing; call it again. The batch may become durable anyway.
     #[doc(alias("fsync", "fdatasync", "flush", "RWF_DSYNC"))]
     pub async fn durable(&self) -> Result<Appended, AppendError> {
-        match self.answer.get().await {
-            Some(outcome) => outcome.map_err(Failed::deliver),
-            None => Err(self.ending.reason().await.into()),
+        match self.answer.outcomes.wait(self.number, self.appended.end()).await {
+            Outcome::Durable => Ok(self.appended),
+            Outcome::Failed(failed) => {
+                Err(failed.deliver(self.appended, !self.has_returned_error.swap(true, Ordering::AcqRel)))
+            }
+            Outcome::Abandoned => Err(self.answer.ending.reason().await.into()),
         }
     }
 
@@ -57,14 +63,13 @@ impl Ticket {
     /// # Panics
     /// Inside an async context, if the runtime can detect it.
     pub fn durable_blocking(&self) -> Result<Appended, AppendError> {
-        block_on(&*self.rt, self.durable())
+        block_on(&*self.answer.rt, self.durable())
     }
 
     /// Waits until the batch can be read: then the log ends after it, and an uncommitted read returns it. Its write and sync may still run,
     /// and may fail, so **acknowledge nothing** before [`durable`](Ticket::durable).
     ///
-    /// Keep one `watch` while the log is open: a batch that is appended while there is no [`Watch`]
-    /// may become readable only when it is durable. A batch is written after the sync of the group before it.
+    /// A batch is written after the sync of the group before it.
     ///
     /// # Errors
     /// Those of [`durable`](Ticket::durable).
@@ -75,7 +80,7 @@ impl Ticket {
     /// # Cancel safety
     /// Dropping the future loses nothing; call it again.
     pub async fn readable(&self, watch: &Watch) -> Result<Appended, AppendError> {
-        assert!(watch.log() == self.log, "the ticket and the watch belong to different logs");
+        assert!(watch.log() == self.answer.log, "the ticket and the watch belong to different logs");
 
         let mut reached = pin!(watch.reaches(self.appended.end()));
         let mut durable = pin!(self.durable());
@@ -87,6 +92,7 @@ impl Ticket {
                 (Poll::Ready(answer), _) => Poll::Ready(answer),
                 (_, Poll::Ready(true)) => Poll::Ready(Ok(self.appended)),
                 (_, Poll::Ready(false)) => Poll::Ready(Err(self
+                    .answer
                     .ending
                     .get()
                     .cloned()
@@ -105,12 +111,12 @@ impl Ticket {
     /// # Panics
     /// Inside an async context, if the runtime can detect it; and as [`readable`](Ticket::readable).
     pub fn readable_blocking(&self, watch: &Watch) -> Result<Appended, AppendError> {
-        block_on(&*self.rt, self.readable(watch))
+        block_on(&*self.answer.rt, self.readable(watch))
     }
 
     /// True if [`durable`](Ticket::durable) would answer at once.
     pub fn is_settled(&self) -> bool {
-        self.answer.is_settled()
+        self.answer.outcomes.get(self.appended.end()).is_some()
     }
 }
 

@@ -21,9 +21,13 @@ impl Latencies {
     }
 
     pub(crate) fn record(&self, latency: Duration) {
+        self.record_many(latency, 1);
+    }
+
+    pub(crate) fn record_many(&self, latency: Duration, count: u64) {
         let nanos = u64::try_from(latency.as_nanos()).unwrap_or(u64::MAX);
-        self.counts[bucket(nanos)].fetch_add(1, Ordering::Relaxed);
-        self.nanos.fetch_add(nanos, Ordering::Relaxed);
+        self.counts[bucket(nanos)].fetch_add(count, Ordering::Relaxed);
+        self.nanos.fetch_add(nanos.saturating_mul(count), Ordering::Relaxed);
     }
 
     pub(crate) fn read(&self) -> LatencyHistogram {

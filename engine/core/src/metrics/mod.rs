@@ -100,7 +100,7 @@ metrics! {
         files_replaced, "kraftlog_files_replaced_total";
     }
     latencies {
-        /// From the call of an append until it is durable, for each append that became durable.
+        /// From the call of an append until it is durable. Small appends that wait together count from the first of their calls.
         append_latency, "kraftlog_append_microseconds";
         /// Write and sync of one group of appends. Some back ends do both in one step.
         sync_latency, "kraftlog_sync_microseconds";

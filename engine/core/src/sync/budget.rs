@@ -7,7 +7,7 @@ use crate::sync::Mutex;
 use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::sync::Arc;
-use std::task::{Poll, Waker};
+use std::task::{Context, Poll, Waker};
 
 /// A bounded number of bytes.
 #[derive(Debug)]
@@ -27,7 +27,8 @@ struct State {
 #[derive(Debug)]
 struct Waiting {
     id: u64,
-    bytes: usize,
+    /// `None` if it waits only for its turn.
+    bytes: Option<usize>,
     waker: Waker,
 }
 
@@ -102,39 +103,13 @@ impl Budget {
     /// # Cancel safety
     /// Dropping the future takes nothing.
     pub(crate) async fn take(self: &Arc<Budget>, bytes: usize) -> Share {
-        // Nobody waits most of the time. Then this takes one lock instead of three.
-        if let Some(share) = self.try_take(bytes) {
-            return share;
-        }
-        let id = {
-            let mut state = self.state.lock();
-            state.next_id += 1;
-            state.next_id
-        };
-        let waiter = Waiter { budget: self, id };
-        let bytes = poll_fn(|context| {
-            let mut state = self.state.lock();
-            if state.is_closed {
-                return Poll::Ready(0);
-            }
-            let first = match state.waiting.front() {
-                None => true,
-                Some(front) => front.id == id,
-            };
-            if first && self.fits(&state, bytes) {
-                state.waiting.retain(|waiting| waiting.id != id);
-                state.used += bytes;
-                return Poll::Ready(bytes);
-            }
-            match state.waiting.iter_mut().find(|waiting| waiting.id == id) {
-                Some(waiting) => waiting.waker.clone_from(context.waker()),
-                None => state.waiting.push_back(Waiting { id, bytes, waker: context.waker().clone() }),
-            }
-            Poll::Pending
-        })
-        .await;
-        drop(waiter);
-        Share { budget: Arc::clone(self), bytes }
+        self.turn().take(bytes).await
+    }
+
+    /// For a caller that learns its number of bytes only when it has allocated them.
+    #[inline]
+    pub(crate) fn turn(self: &Arc<Budget>) -> Turn<'_> {
+        Turn { budget: self, id: None }
     }
 
     fn give_back(&self, bytes: usize) {
@@ -146,30 +121,82 @@ impl Budget {
 
     fn wake_next(&self, state: &State) {
         if let Some(front) = state.waiting.front()
-            && self.fits(state, front.bytes)
+            && front.bytes.is_none_or(|bytes| self.fits(state, bytes))
         {
             front.waker.wake_by_ref();
         }
     }
 }
 
-/// Removes a waiting caller when its future is dropped, and wakes the next one.
-struct Waiter<'a> {
-    budget: &'a Budget,
-    id: u64,
+/// The place of a caller in the line. Its drop wakes the next one.
+pub(crate) struct Turn<'a> {
+    budget: &'a Arc<Budget>,
+    /// `None` if it has not waited.
+    id: Option<u64>,
 }
 
-impl Drop for Waiter<'_> {
-    fn drop(&mut self) {
+impl Turn<'_> {
+    /// Waits until no earlier caller waits.
+    #[inline]
+    pub(crate) fn is_first(&mut self) -> impl Future<Output = ()> {
+        poll_fn(|context| self.poll(None, context).map(drop))
+    }
+
+    /// As [`Budget::take`].
+    #[inline]
+    pub(crate) fn take(mut self, bytes: usize) -> impl Future<Output = Share> {
+        poll_fn(move |context| {
+            self.poll(Some(bytes), context).map(|bytes| Share { budget: Arc::clone(self.budget), bytes })
+        })
+    }
+
+    /// If this caller is the first one, takes the bytes, and returns their number.
+    fn poll(&mut self, bytes: Option<usize>, context: &Context<'_>) -> Poll<usize> {
         let mut state = self.budget.state.lock();
-        state.waiting.retain(|waiting| waiting.id != self.id);
+        if state.is_closed {
+            return Poll::Ready(0);
+        }
+
+        let is_first = state.waiting.front().is_none_or(|front| Some(front.id) == self.id);
+        if is_first && bytes.is_none_or(|bytes| self.budget.fits(&state, bytes)) {
+            let bytes = bytes.unwrap_or(0);
+            state.used += bytes;
+            return Poll::Ready(bytes);
+        }
+
+        let id = *self.id.get_or_insert_with(|| {
+            state.next_id += 1;
+            state.next_id
+        });
+        let waiting = Waiting { id, bytes, waker: context.waker().clone() };
+        match state.position_of(id) {
+            Ok(at) => state.waiting[at] = waiting,
+            Err(_) => state.waiting.push_back(waiting),
+        }
+        Poll::Pending
+    }
+}
+
+impl Drop for Turn<'_> {
+    #[inline]
+    fn drop(&mut self) {
+        let Some(id) = self.id else { return };
+        let mut state = self.budget.state.lock();
+        if let Ok(at) = state.position_of(id) {
+            state.waiting.remove(at);
+        }
         self.budget.wake_next(&state);
+    }
+}
+
+impl State {
+    fn position_of(&self, id: u64) -> Result<usize, usize> {
+        self.waiting.binary_search_by_key(&id, |waiting| waiting.id)
     }
 }
 
 impl Share {
     /// Moves up to `bytes` into a share of their own.
-    #[cfg(feature = "loader")]
     pub(crate) fn split(&mut self, bytes: usize) -> Share {
         let bytes = bytes.min(self.bytes);
         self.bytes -= bytes;
@@ -177,7 +204,7 @@ impl Share {
     }
 
     /// Takes over the bytes of another share of this budget.
-    pub(crate) fn absorb(&mut self, mut other: Share) {
+    pub(crate) fn absorb(&mut self, other: &mut Share) {
         self.bytes += std::mem::take(&mut other.bytes);
     }
 

@@ -100,9 +100,4 @@ impl<T> Receiver<T> {
         })
         .await
     }
-
-    /// True if there is an answer, or will never be one.
-    pub(crate) fn is_settled(&self) -> bool {
-        self.slot.lock().gone
-    }
 }

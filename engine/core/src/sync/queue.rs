@@ -5,7 +5,7 @@
 //! so that the order of calls is the order in the queue.
 //!
 //! `L` is the state of the lane, if clients may borrow it. While the lane sleeps, it is in the queue, and a client can
-//! [borrow](Queue::push_and_borrow_with) it for one operation.
+//! [borrow](Queue::change_and_borrow) it for one operation.
 //!
 //! An operation that a closed queue refuses is dropped after the lock is released, because its drop may use the queue.
 
@@ -37,7 +37,7 @@ struct Inner<T, S, L> {
 /// See [`Queue::gather`].
 struct Gathering<T> {
     count: usize,
-    may_wait: fn(&T) -> bool,
+    is_complete: fn(&VecDeque<T>, usize) -> bool,
     waker: Waker,
 }
 
@@ -79,23 +79,26 @@ impl<T, S, L> Queue<T, S, L> {
         }
     }
 
-    /// Changes the state and queues what `step` returns, in one step. `Err` of `step` queues nothing. `step` runs under the
-    /// lock, so it must not drop anything that uses this queue.
+    /// Lets `step` change the state and queue an operation, or add to the last one. `step` runs under the lock, so it must not
+    /// drop anything that uses this queue.
+    #[inline]
+    pub(crate) fn change<R, E: From<QueueClosed>>(
+        &self,
+        step: impl FnOnce(&mut S, &mut VecDeque<T>) -> Result<R, E>,
+    ) -> Result<R, E> {
+        self.change_then(step, |_, _| ()).map(|(answer, ())| answer)
+    }
+
+    /// As [`change`](Queue::change), and queues what `step` returns. `Err` of `step` queues nothing.
     pub(crate) fn push_with<R, E: From<QueueClosed>>(
         &self,
         step: impl FnOnce(&mut S) -> Result<(T, R), E>,
     ) -> Result<R, E> {
-        let mut inner = self.inner.lock();
-        if let Some(closed) = inner.closed.clone() {
-            // `step` may own the operation.
-            drop(inner);
-            return Err(closed.into());
-        }
-        let answer = inner.push_with(step)?;
-        let lane = inner.waker_of_lane();
-        drop(inner);
-        wake(lane);
-        Ok(answer)
+        self.change(|state, waiting| {
+            let (op, answer) = step(state)?;
+            waiting.push_back(op);
+            Ok(answer)
+        })
     }
 
     /// Queues one operation.
@@ -155,20 +158,20 @@ impl<T, S, L> Queue<T, S, L> {
         .await
     }
 
-    /// For the lane: sleeps until `count` operations are queued, or one that may not wait, or until `time` ends. The operations before
+    /// For the lane: sleeps until the queued operations are complete for this `count`, or until `time` ends. The operations before
     /// do not wake it.
     pub(crate) async fn gather(
         &self,
         count: usize,
-        may_wait: fn(&T) -> bool,
+        is_complete: fn(&VecDeque<T>, usize) -> bool,
         mut time: BoxFuture<'static, ()>,
     ) {
         poll_fn(|context| {
             let mut inner = self.inner.lock();
-            if inner.closed.is_some() || inner.waiting.len() >= count || !inner.waiting.iter().all(may_wait) {
+            if inner.closed.is_some() || is_complete(&inner.waiting, count) {
                 return Poll::Ready(());
             }
-            inner.gathering = Some(Gathering { count, may_wait, waker: context.waker().clone() });
+            inner.gathering = Some(Gathering { count, is_complete, waker: context.waker().clone() });
             drop(inner);
             time.as_mut().poll(context)
         })
@@ -242,40 +245,49 @@ impl<T, S, L> Queue<T, S, L> {
         .await
     }
 
-    /// As [`push_with`](Queue::push_with). If the lane sleeps and has nothing else to do, the caller borrows it, and does the operation
-    /// itself. What is queued meanwhile waits. `step` is told whether the caller borrows the lane.
-    pub(crate) fn push_and_borrow_with<R, E: From<QueueClosed>>(
+    /// As [`change`](Queue::change). If the lane sleeps and has nothing else to do, the caller borrows it, and does the operation
+    /// itself. What is queued meanwhile waits.
+    pub(crate) fn change_and_borrow<R, E: From<QueueClosed>>(
         &self,
-        step: impl FnOnce(&mut S, bool) -> Result<(T, R), E>,
+        step: impl FnOnce(&mut S, &mut VecDeque<T>) -> Result<R, E>,
     ) -> Result<(R, MayBorrow<'_, T, S, L>), E> {
+        self.change_then(step, |inner, was_called| {
+            let is_free = matches!(inner.lane, Holder::Queue(_)) && !was_called;
+            if is_free && let Holder::Queue(lane) = std::mem::replace(&mut inner.lane, Holder::Client) {
+                return Some(Borrowed { queue: self, lane: Some(lane) });
+            }
+            None
+        })
+    }
+
+    /// `then` is told whether the lane had something to do before `step`.
+    #[inline]
+    fn change_then<R, B, E: From<QueueClosed>>(
+        &self,
+        step: impl FnOnce(&mut S, &mut VecDeque<T>) -> Result<R, E>,
+        then: impl FnOnce(&mut Inner<T, S, L>, bool) -> B,
+    ) -> Result<(R, B), E> {
         let mut inner = self.inner.lock();
-        if let Some(closed) = inner.closed.clone() {
+        if let Some(closed) = &inner.closed {
+            let closed = closed.clone();
             // `step` may own the operation.
             drop(inner);
             return Err(closed.into());
         }
-        let is_free = matches!(inner.lane, Holder::Queue(_)) && !inner.is_called();
-        let answer = inner.push_with(|state| step(state, is_free))?;
-        let borrowed =
-            if is_free && let Holder::Queue(lane) = std::mem::replace(&mut inner.lane, Holder::Client) {
-                Some(Borrowed { queue: self, lane: Some(lane) })
-            } else {
-                None
-            };
+
+        let was_called = inner.is_called();
+        let Inner { state, waiting, .. } = &mut *inner;
+        let answer = step(state, waiting)?;
+        let more = then(&mut inner, was_called);
+
         let lane = inner.waker_of_lane();
         drop(inner);
         wake(lane);
-        Ok((answer, borrowed))
+        Ok((answer, more))
     }
 }
 
 impl<T, S, L> Inner<T, S, L> {
-    fn push_with<R, E>(&mut self, step: impl FnOnce(&mut S) -> Result<(T, R), E>) -> Result<R, E> {
-        let (op, answer) = step(&mut self.state)?;
-        self.waiting.push_back(op);
-        Ok(answer)
-    }
-
     /// The lane has something to do.
     fn is_called(&self) -> bool {
         self.nudged || !self.waiting.is_empty()
@@ -283,10 +295,8 @@ impl<T, S, L> Inner<T, S, L> {
 
     /// The waker to call after a change, if the lane sleeps. A client that has borrowed the lane calls it later.
     fn waker_of_lane(&mut self) -> Option<Waker> {
-        if let Some(Gathering { count, may_wait, .. }) = self.gathering {
-            let goes_on = self.closed.is_none()
-                && self.waiting.len() < count
-                && self.waiting.back().is_none_or(may_wait);
+        if let Some(Gathering { count, is_complete, .. }) = self.gathering {
+            let goes_on = self.closed.is_none() && !is_complete(&self.waiting, count);
             return self.gathering.take_if(|_| !goes_on).map(|gathering| gathering.waker);
         }
         if matches!(self.lane, Holder::Client) { None } else { self.waker.take() }

@@ -103,7 +103,7 @@ pub struct LogConfig {
     pub group_batches_max: usize,
     /// How space for the active segment is allocated.
     pub preallocation: Preallocation,
-    /// Memory for recent batches, from which reads are answered, in bytes. A watched group above this size is slower.
+    /// Memory for recent batches, from which reads are answered, in bytes. A group above this size is slower.
     pub tail_cache_bytes_max: usize,
     /// Most bytes that wait for the disk. Above it, `append_*` fail with `QueueFull`, and
     /// [`reserve`](crate::MetadataLog::reserve) waits. One append of a `Leadership` may exceed it, and its `room` waits
@@ -146,7 +146,7 @@ impl Default for LogConfig {
             batch_bytes_max: 8 << 20,
             batch_records_max: 10_000,
             group_bytes_max: 8 << 20,
-            group_batches_max: 1024,
+            group_batches_max: 16_384,
             preallocation: Preallocation::Zeroed(16 << 20),
             tail_cache_bytes_max: 4 << 20,
             queue_bytes_max: 64 << 20,

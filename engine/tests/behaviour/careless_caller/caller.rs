@@ -15,7 +15,7 @@ use fastrand::Rng;
 use kraftlog::bootstrap::ReplayedState;
 use kraftlog::loader::Loader;
 use kraftlog::snapshot::SnapshotWriter;
-use kraftlog::{Ends, Epoch, EpochEnd, MetadataLog, SnapshotId, Watch};
+use kraftlog::{Ends, Epoch, EpochEnd, MetadataLog, SnapshotId};
 use kraftlog_codecs::names;
 use kraftlog_io::sim::Machine;
 use std::cell::{Cell, RefCell, RefMut};
@@ -66,7 +66,6 @@ pub(super) struct Held {
     pub(super) transfers: Vec<Transfer>,
     pub(super) writers: Vec<SnapshotWriter>,
     pub(super) subscribers: Vec<Subscriber>,
-    pub(super) watch: Option<Watch>,
     pub(super) loader: Option<Loader>,
     /// The epochs that the node has won since this open.
     pub(super) wins: Vec<Epoch>,

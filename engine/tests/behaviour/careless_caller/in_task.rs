@@ -26,7 +26,7 @@ pub(super) fn run(way: Way, seed: u64, trace: &Trace) {
         let faults = Arc::new(Faults::default());
         let caller = way.run(async |executor| {
             let (mut rt, report) = ThreadRt::open_on(&executor, place.path(), way.choice()).await.unwrap();
-            // Only without the layer is a watched group written and synced in one step.
+            // Only without the layer is a group written and synced in one step.
             if rng.bool() {
                 let layer = Arc::clone(&faults);
                 rt = wrap_lanes(rt, move |_, lane| Ok(with_layer(lane, Arc::clone(&layer))));

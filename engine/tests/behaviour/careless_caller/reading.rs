@@ -93,8 +93,7 @@ impl Caller<'_> {
                     async { watch.wait_for(|ends| ends.end > offset).await.ok_or(WaitError::Closed) };
                 let _ = self.call_with(WAITS, "watch.wait_for", offset, waiting).await;
             }
-            // While there is a watch, batches can be read before their sync.
-            _ => self.held().watch = self.one_in(2).then_some(watch),
+            _ => {}
         }
     }
 

@@ -147,7 +147,6 @@ fn one_round(place: &Place, seed: u64) -> Outcome {
     let mut rng = Rng::with_seed(seed);
     let config = random_config(&mut rng);
     let log = place.open_with(config.clone()).0;
-    let _watch = seed.is_multiple_of(2).then(|| log.watch());
     log.follow_blocking(Epoch(0), NodeId(1)).unwrap();
     log.initialize_leader_epoch_blocking(EPOCH).unwrap();
 

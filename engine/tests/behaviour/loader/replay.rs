@@ -176,7 +176,6 @@ on_every_backend! {
     fn a_fenced_log_is_replayed_up_to_its_durable_end_and_then_reports_the_fence(place: &Place) {
         let (place, faults) = place.faulty();
         let log = lived(&place, 1);
-        let _watch = log.watch();
         faults.sync_fails.store(true, std::sync::atomic::Ordering::SeqCst);
         log.append_records(Epoch(1), [numbered(2)]).unwrap().durable_blocking().unwrap_err();
         assert_eq!((log.end_offset(), log.durable_end()), (Offset(3), Offset(2)));

@@ -36,11 +36,11 @@ fn files_were_gone_after_a_power_failure_although_their_records_were_acknowledge
 /// "A commit that asked for durability was lost": it shared a group with one that did not ask.
 #[test]
 fn a_durable_commit_was_lost_because_another_one_did_not_wait() {
-    for (waits_for, is_watched) in [(0, false), (1, false), (0, true), (1, true)] {
+    for (waits_for, is_one_step) in [(0, false), (1, false), (0, true), (1, true)] {
         let machine = machine(Latency::Between(10, 100));
         let (log, _) = machine.block_on(try_open(&machine, LogConfig::default())).unwrap();
         log.initialize_leader_epoch_blocking(Epoch(1)).unwrap();
-        let _watch = is_watched.then(|| log.watch());
+        machine.disk().set_prefers_one_step(is_one_step);
         let mut tickets = vec![append(&log, 1, 3), append(&log, 1, 3)];
         let durable = tickets.remove(waits_for);
         drop(tickets);

@@ -76,7 +76,6 @@ async fn waiting_log(machine: &Machine) -> (MetadataLog, Ticket) {
         }
     }
 
-    let _watch = log.watch();
     let ticket = append();
     pause(machine, 10).await;
     assert_eq!(log.end_offset(), Offset(24), "the lane has not waited");
@@ -322,7 +321,6 @@ fn a_single_client_that_blocks_borrows_the_lane_again_after_it_was_busy() {
     let machine = machine(DISK);
     machine.block_on(async {
         let log = leader(&machine).await;
-        let _watch = log.watch();
         drop(append(&log));
         for _ in 0..5 {
             block(&log).await;

@@ -9,6 +9,7 @@ mod close;
 mod durability;
 mod groups;
 mod in_flight;
+mod joined;
 mod limits;
 mod offset_limits;
 mod prepared_space;

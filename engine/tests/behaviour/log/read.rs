@@ -30,15 +30,6 @@ on_every_backend! {
         assert!(matches!(error, ReadError::OutOfRange { end: Offset(20), .. }), "{error}");
     }
 
-    // Otherwise the lane would free the buffers of its clients, which slows them down.
-    fn recent_small_batches_share_a_block_of_memory(place: &Place) {
-        let (log, _) = place.open();
-        lead(&log, 1, 2);
-
-        let [first, second] = [0, 1].map(|offset| log.read_blocking(Offset(offset), Isolation::Uncommitted, 1).unwrap().bytes);
-        assert_eq!(first.as_ptr_range().end, second.as_ptr());
-    }
-
     fn at_least_one_batch_comes_whatever_the_limit(place: &Place) {
         let (log, _) = place.open();
         lead(&log, 1, 2);

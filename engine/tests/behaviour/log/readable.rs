@@ -31,7 +31,6 @@ fn a_group_with_one_step_is_readable_before_its_write_begins() {
     let (place, faults) = crate::support::Place::simulated(1, Latency::None).faulty();
     faults.prefers_one_step.store(true, Ordering::SeqCst);
     let (log, _) = place.open();
-    let _watch = log.watch();
 
     let (reader, (report, end_at_write)) = (log.clone(), answer());
     *faults.before_append.lock().unwrap() = Some(Box::pin(async move { report.give(reader.end_offset()) }));
@@ -81,7 +80,6 @@ on_every_backend! {
         let (place, faults) = place.faulty();
         faults.prefers_one_step.store(true, Ordering::SeqCst);
         let (log, _) = place.open();
-        let _watch = log.watch();
         lead(&log, 1, 1);
 
         faults.full.store(true, Ordering::SeqCst);

@@ -58,13 +58,12 @@ fn after_every_crash(copied: &Receiver<SimDisk>, check: impl AsyncFn(&Machine)) 
 
 #[test]
 fn a_power_cut_during_the_sync_of_a_group_keeps_all_earlier_batches() {
-    // With a watch, the log writes and syncs in two steps; without one, in a single step.
-    for watched in [false, true] {
+    for is_one_step in [false, true] {
         let machine = machine(new_disk());
         let (armed, copied) = copy_at_sync_ends(machine.disk());
         machine.block_on(async {
             let log = open(&machine).await;
-            let _watch = watched.then(|| log.watch());
+            machine.disk().set_prefers_one_step(is_one_step);
             log.initialize_leader_epoch(Epoch(1)).await.unwrap();
             log.append_as_leader(Epoch(1), batch(0, 1, 3)).unwrap().durable().await.unwrap();
             armed.store(true, Ordering::SeqCst);

@@ -15,7 +15,7 @@ fn records_whose_sync_has_failed_are_not_in_the_durable_position() {
     machine.block_on(async {
         let log = open(&machine).await;
         follow(&log, 1, 0..5).await;
-        let (before, _watch) = (log.position(), log.watch());
+        let before = log.position();
         assert_eq!(log.durable_position(), before);
         machine.disk().on_step(|_, step| {
             let is_sync = step.op == Op::Sync && step.path == part(&segment_name(0));

@@ -51,7 +51,6 @@ async fn live(way: Way, executor: LocalExecutor, dir: &str) {
     let mut config = node.log_config();
     (config.segment_bytes_max, config.tail_cache_bytes_max, config.disk_free_bytes_min) = (4096, 2048, 0);
     let (log, _) = ticking("open", MetadataLog::open(node.metadata_dir(), config)).await.unwrap();
-    let _watch = log.watch();
     ticking("vote", log.quorum_state().write(&state(1, Some(2), None))).await.unwrap();
 
     let appends = async {

@@ -17,13 +17,12 @@
 //! | | yield until the clients are back | they came back lately | 1 or 8 tasks |
 //! | | yield until three quarters are back | more than eight threads block | 64 threads |
 //! | | sleep until they are back | yields take too long | 8 tasks on busy processors |
-//! | memory | the caller's buffer | above 1 KiB | |
-//! | | a block (`small_batches.rs`) | up to 1 KiB | 1,100 tasks |
+//! | buffer and answer | its own | above 4 KiB, and for a follower | |
+//! | | shared (`lane/shared/appends.rs`) | up to 4 KiB | 64 tasks |
 //! | batch | its own | by default | |
-//! | | shared (`shared_batches.rs`) | small appends of a `Leadership` | 64 tasks of a `Member` |
-//! | readers get it | after the sync | there is no [`Watch`](crate::Watch) | 8 tasks |
+//! | | shared (`lane/shared/small_records.rs`) | small appends of a `Leadership` | 64 tasks of a `Member` |
+//! | readers get it | between write and `fdatasync` | by default | |
 //! | | during the write | `RWF_DSYNC` is possible, and it fits the tail cache | one task, three voters |
-//! | | between write and `fdatasync` | otherwise | |
 //!
 //! A small group in prepared space needs only one call, a write with `RWF_DSYNC`. Followers need not wait for
 //! it: until it is durable, they read the group from the tail cache, and never from the file.
@@ -31,8 +30,7 @@
 //! About one group in 100 needs a sync of its first bytes before that, for Kafka's sake (`files/batch_start.rs`). A log that is alone
 //! leaves it out.
 //!
-//! A helper without a ring also stays awake between two groups (`io/src/task/linger.rs`), which pays with 1 or
-//! 8 tasks. `io/src/system/route.rs` says which calls use a ring.
+//! `io/src/system/route.rs` says which calls use a ring.
 //!
 //! # Failures
 //!
@@ -49,15 +47,15 @@
 use crate::contents::checked::BatchSummary;
 use crate::files::batch_start::start_to_sync_first;
 use crate::lane::log_lane::roll::must_roll;
-use crate::lane::log_lane::shared_batches::share_batches;
 use crate::lane::patience::Expected;
+use crate::lane::shared::appends::AppendOp;
 use crate::lane::shared::failure::{Failed, Failure};
-use crate::lane::shared::ops::{AppendOp, LogOp};
+use crate::lane::shared::ops::LogOp;
 use crate::lane::shared::order::Order;
 use crate::lane::shared::quorum_events::VoterSource;
 use crate::lane::shared::state::LogLane;
 use crate::metrics::Metrics;
-use crate::values::ids::Epoch;
+use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::append::AppendError;
 use bytes::Bytes;
 use futures_util::future::{FutureExt, join};
@@ -70,7 +68,7 @@ use std::time::Duration;
 /// Appends that are written and synced together: the first ones of the pending operations. At least one.
 #[derive(Debug, Clone, Copy)]
 struct Group {
-    appends: usize,
+    ops: usize,
     bytes: usize,
     /// Where it begins in the active segment.
     position: u64,
@@ -83,15 +81,6 @@ impl Group {
     fn end(&self) -> u64 {
         self.position + self.bytes as u64
     }
-}
-
-/// When readers get a group.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Publish {
-    AfterSync,
-    AfterWrite,
-    /// From the tail cache, while one call writes and syncs it.
-    DuringWrite,
 }
 
 impl LogLane {
@@ -141,44 +130,54 @@ impl LogLane {
     }
 
     fn changes_quorum(&self, group: Group) -> bool {
-        let mut batches = appends(&self.pending).take(group.appends).flat_map(|op| op.batches.iter());
+        let mut batches = appends(&self.pending).take(group.ops).flat_map(|op| op.batches.iter());
         batches.any(BatchSummary::changes_quorum)
     }
 
-    /// Selects the next group, and joins its small appends.
+    /// The next appends that go into one segment, up to the limits of a group; at least one.
     fn form_group(&mut self) -> Group {
-        let group = self.appends_for_group();
-        let count = share_batches(&mut self.pending, group.appends, &self.shared.config);
-        if count == group.appends {
-            return group;
-        }
-
-        let bytes = appends(&self.pending).take(count).map(|op| op.bytes.len()).sum();
-        Group { appends: count, bytes, ..group }
+        let (group, calls_of_last) = self.select_group();
+        self.divide(group.ops - 1, calls_of_last);
+        appends_mut(&mut self.pending).take(group.ops).for_each(AppendOp::seal);
+        group
     }
 
-    /// The next appends that go into one segment, up to the limits of a group; at least one.
-    fn appends_for_group(&self) -> Group {
+    /// Also returns how many appends of its last operation belong to the group.
+    fn select_group(&self) -> (Group, usize) {
         let config = &self.shared.config;
         self.shared.contents.with(|contents| {
             let active = contents.active();
-            let mut group = Group { appends: 0, bytes: 0, position: active.bytes, needs_roll: false };
-            for next in appends(&self.pending) {
-                let needs_roll =
-                    must_roll(active, group.bytes as u64, &next.batches, config, &*self.shared.rt);
-                let bytes = group.bytes + next.bytes.len();
-                if group.appends == 0 {
-                    group.needs_roll = needs_roll;
-                } else if needs_roll
-                    || bytes > config.group_bytes_max
-                    || group.appends >= config.group_batches_max
-                {
-                    break;
+            let mut group = Group { ops: 0, bytes: 0, position: active.bytes, needs_roll: false };
+            let (mut calls, mut calls_of_last) = (0, 0);
+
+            'ops: for (index, op) in appends(&self.pending).enumerate() {
+                let calls_before = calls;
+                for next in op.parts() {
+                    let needs_roll = must_roll(active, group.bytes as u64, &next, config, &*self.shared.rt);
+                    let bytes = group.bytes + next.bytes.len();
+                    calls += next.calls;
+
+                    if group.ops == 0 {
+                        group.needs_roll = needs_roll;
+                    } else if needs_roll || bytes > config.group_bytes_max || calls > config.group_batches_max
+                    {
+                        break 'ops;
+                    }
+                    (group.ops, group.bytes, calls_of_last) = (index + 1, bytes, calls - calls_before);
                 }
-                (group.appends, group.bytes) = (group.appends + 1, bytes);
             }
-            group
+            (group, calls_of_last)
         })
+    }
+
+    /// Lets the pending operation at `index` end after so many appends. The others become the next operation.
+    fn divide(&mut self, index: usize, calls: usize) {
+        if let LogOp::Append(op) = &mut self.pending[index]
+            && calls < op.calls
+        {
+            let rest = op.split_off(calls);
+            self.pending.insert(index + 1, LogOp::Append(rest));
+        }
     }
 
     /// True if [`prepare`](LogLane::prepare) would do nothing, except to look for other processes.
@@ -194,12 +193,14 @@ impl LogLane {
         move_to_helper().await;
         if let Err(cause) = self.look_before_group(now).await {
             // Nothing was written, and what is in the file may belong to another process: it is not truncated.
-            self.fail_group(self.first_append(group), cause);
+            let first = self.first_append(group);
+            self.fail_group(first, cause);
             return None;
         }
         if group.needs_roll {
             if let Err(cause) = self.roll().await {
-                self.failed_before_sync(self.first_append(group), cause).await;
+                let first = self.first_append(group);
+                self.failed_before_sync(first, cause).await;
                 return None;
             }
             group = self.form_group();
@@ -221,44 +222,37 @@ impl LogLane {
     }
 
     /// Only the next append: it gets the error of a step before the group is prepared, and those after it a reference to it.
-    fn first_append(&self, group: Group) -> Group {
-        Group { appends: 1, bytes: appends(&self.pending).next().map_or(0, |op| op.bytes.len()), ..group }
+    fn first_append(&mut self, group: Group) -> Group {
+        let first = appends(&self.pending).flat_map(AppendOp::parts).next().expect("a group has an append");
+        let (bytes, calls) = (first.bytes.len(), first.calls);
+        self.divide(0, calls);
+        Group { ops: 1, bytes, ..group }
     }
 
     fn is_announced(&self, group: Group) -> bool {
-        self.state_file.announced.includes(appends(&self.pending).take(group.appends), group.bytes as u64)
+        self.state_file.announced.includes(appends(&self.pending).take(group.ops), group.bytes as u64)
     }
 
     /// Replaces `kraftlog.state` by one with which the next open can judge this group.
     async fn announce(&mut self, group: Group) -> Result<(), IoError> {
         let announced = &mut self.state_file.announced;
-        *announced = announced.with(appends(&self.pending).take(group.appends), group.bytes as u64);
+        *announced = announced.with(appends(&self.pending).take(group.ops), group.bytes as u64);
         self.write_state_or_free().await
     }
 
-    fn when_to_publish(&self, group: Group) -> Publish {
-        let fits_cache = group.bytes <= self.shared.config.tail_cache_bytes_max;
-        if !self.shared.contents.is_watched() {
-            Publish::AfterSync
-        } else if fits_cache && self.active.file.prefers_one_step(group.position, group.bytes) {
-            Publish::DuringWrite
-        } else {
-            Publish::AfterWrite
-        }
+    /// True if one call writes and syncs the group. Readers then get it from the tail cache meanwhile.
+    fn is_one_step(&self, group: Group) -> bool {
+        group.bytes <= self.shared.config.tail_cache_bytes_max
+            && self.active.file.prefers_one_step(group.position, group.bytes)
     }
 
     /// On success, the group can be read and is durable.
     async fn write_and_sync(&mut self, group: Group) -> Result<(), AppendSyncError> {
+        let take_bytes = |op: &mut AppendOp| Bytes::from(std::mem::take(&mut op.bytes));
+        let bufs = &Vec::from_iter(appends_mut(&mut self.pending).take(group.ops).map(take_bytes))[..];
         let (contents, pending) = (&self.shared.contents, &self.pending);
-        let ops = || appends(pending).take(group.appends);
-        let several: Vec<Bytes>;
-        let bufs = match pending.front() {
-            Some(LogOp::Append(only)) if group.appends == 1 => std::slice::from_ref(&only.bytes),
-            _ => {
-                several = ops().map(|op| op.bytes.clone()).collect();
-                &several
-            }
-        };
+        let ops = || appends(pending).zip(bufs);
+
         // A call that writes and syncs makes only its own bytes durable.
         debug_assert_eq!(contents.view().durable_end, contents.view().end, "an earlier group is not durable");
 
@@ -269,21 +263,20 @@ impl LogLane {
             file.append_and_sync(group.position, &[start], None).await?;
         }
 
-        let when = self.when_to_publish(group);
+        let is_one_step = self.is_one_step(group);
         let publish = || {
             contents.progress(|contents| {
-                contents.has_unwritten_group = when == Publish::DuringWrite;
-                ops().for_each(|op| contents.append(op.bytes.clone(), op.batches.iter()));
+                contents.has_unwritten_group = is_one_step;
+                ops().for_each(|(op, bytes)| contents.append(bytes.clone(), &op.batches));
 
-                // A `Leadership` has a watch, so each of its groups comes here.
                 let end = contents.ends().end;
-                if let (Some(times), Some(first)) = (contents.commit_times(), ops().next()) {
+                if let (Some(times), Some((first, _))) = (contents.commit_times(), ops().next()) {
                     times.add_group(end, first.called);
                 }
             });
         };
 
-        if when == Publish::DuringWrite {
+        if is_one_step {
             // `join` polls in order. Publish first, because a plain write blocks this thread. A task yields before
             // that, so that its ring already works while the contents change.
             let published = yield_task().map(|()| publish());
@@ -293,21 +286,14 @@ impl LogLane {
                 return Err(AppendSyncError::Sync(cause));
             }
         } else {
-            let written =
-                (when == Publish::AfterWrite).then(|| Box::new(publish) as Box<dyn FnOnce() + Send>);
-            file.append_and_sync(group.position, bufs, written).await?;
+            file.append_and_sync(group.position, bufs, Some(Box::new(publish))).await?;
         }
 
         self.active.wrote_group(bufs, group.end());
-        let ops = self.pending.iter_mut().take(group.appends);
         contents.progress(|contents| {
-            for op in ops {
-                let LogOp::Append(op) = op else { unreachable!("a group has only appends") };
-                if when == Publish::AfterSync {
-                    contents.append(std::mem::take(&mut op.bytes), op.batches.iter());
-                }
+            for (op, _) in ops() {
                 // What the leader of these records has committed is committed here too, up to the end of what it sent.
-                if let Some(high_watermark) = op.high_watermark {
+                if let Some(high_watermark) = op.high_watermark() {
                     contents.quorum_committed(high_watermark, op.appended.end());
                 }
             }
@@ -322,14 +308,13 @@ impl LogLane {
         let metrics = &self.shared.metrics;
         Metrics::add(&metrics.groups_committed, 1);
         Metrics::add(&metrics.bytes_appended, group.bytes as u64);
-        for _ in 0..group.appends {
+        for _ in 0..group.ops {
             let Some(LogOp::Append(op)) = self.pending.pop_front() else {
                 unreachable!("a group has only appends")
             };
             Metrics::add(&metrics.batches_appended, op.batches.len() as u64);
-            op.calls().for_each(|called| metrics.append_latency.record(now.saturating_sub(called)));
-            drop(op.share);
-            op.answer.send(Ok(op.appended), &mut self.borrowers_answer);
+            metrics.append_latency.record_many(now.saturating_sub(op.called), op.calls as u64);
+            op.answer_durable();
         }
     }
 
@@ -385,10 +370,8 @@ impl LogLane {
             AppendError::Fenced(fenced) => AppendError::Fenced(fenced.clone()),
             _ => AppendError::EarlierFailed(Arc::clone(failure.error())),
         };
-        for (at, op) in failed.into_iter().enumerate() {
-            let error = if at < group.appends { &error } else { &later };
-            self.answer_failed(op, error.clone(), &failure);
-        }
+        let errors = Arc::new(Failed { failure, group_end: failed[group.ops - 1].appended.end(), later });
+        failed.into_iter().for_each(|op| op.answer_failed(&errors));
     }
 
     /// From now on, a leader cannot append until a caller has received this failure. A `Leadership` is over.
@@ -406,19 +389,16 @@ impl LogLane {
         }
 
         let received = &self.shared.failures_received;
-        received.add_ends((first.appended.epoch, first.data_end_before), failed.iter().map(|op| op.appended));
+        let last_batches = failed.iter().flat_map(AppendOp::parts).filter_map(|part| part.batches.last());
+        let ends = last_batches.map(|batch| (batch.epoch(), batch.next()));
+        received.add_ends((first.appended.epoch, first.data_end_before), ends);
 
         let failure = Failure::after(order.failure.as_deref(), last.appended.epoch, error, received);
         Arc::clone(order.failure.insert(Arc::new(failure)))
     }
 
-    pub(crate) fn answer_failed(&mut self, op: AppendOp, error: AppendError, failure: &Arc<Failure>) {
-        drop(op.share);
-        op.answer.send(Err(Failed::new(op.appended, error, failure)), &mut self.borrowers_answer);
-    }
-
     /// Log end and newest epoch of what is written.
-    pub(crate) fn written_end(&self) -> (crate::values::ids::Offset, Epoch) {
+    pub(crate) fn written_end(&self) -> (Offset, Epoch) {
         self.shared.contents.with(|contents| (contents.ends().end, contents.last_epoch()))
     }
 }
@@ -431,4 +411,8 @@ pub(crate) fn newest_epoch<'a>(written: Epoch, waiting: impl Iterator<Item = &'a
 /// The appends at the front of the pending operations.
 fn appends(pending: &VecDeque<LogOp>) -> impl Iterator<Item = &AppendOp> + Clone {
     pending.iter().map_while(|op| if let LogOp::Append(op) = op { Some(op) } else { None })
+}
+
+fn appends_mut(pending: &mut VecDeque<LogOp>) -> impl Iterator<Item = &mut AppendOp> {
+    pending.iter_mut().map_while(|op| if let LogOp::Append(op) = op { Some(op) } else { None })
 }

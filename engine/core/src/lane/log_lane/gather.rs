@@ -6,15 +6,16 @@
 //! The wait changes nothing on the disk, and no order. It ends as soon as anything other than an append is queued.
 
 use crate::lane::patience::Wait;
-use crate::lane::shared::ops::{AnswerTo, AppendOp, LogOp};
+use crate::lane::shared::ops::LogOp;
 use crate::lane::shared::state::LogLane;
 use kraftlog_io::task::yield_task;
+use std::collections::VecDeque;
 use std::time::Duration;
 
 /// It is worth waiting for all of this many clients that block.
 const FEW_THREADS: usize = 8;
 
-/// The first pending appends, which the wait has seen.
+/// The appends at the front of some operations.
 #[derive(Debug, Default)]
 struct Gathered {
     appends: usize,
@@ -23,17 +24,23 @@ struct Gathered {
     has_other: bool,
 }
 
+impl Gathered {
+    fn count<'a>(ops: impl IntoIterator<Item = &'a LogOp>) -> Gathered {
+        let mut gathered = Gathered::default();
+        for op in ops {
+            let LogOp::Append(op) = op else { return Gathered { has_other: true, ..gathered } };
+            gathered.appends += op.calls;
+            gathered.bytes += op.bytes.len();
+        }
+        gathered
+    }
+}
+
 impl LogLane {
     /// The size of the next group, if each client appends again. To be called before the answers of a group.
     pub(crate) fn appends_to_expect(&mut self) -> Option<usize> {
-        let calls = |op: &LogOp| if let LogOp::Append(op) = op { op.calls().count() } else { 1 };
-        // More than a group takes need not be counted.
-        let pending = self.pending.iter().take(self.shared.config.group_batches_max + 1).map(calls);
-        let clients = pending.sum::<usize>() + self.shared.log_queue.with(|_, waiting| waiting.len());
-        let is_first_async = matches!(
-            self.pending.front(),
-            Some(LogOp::Append(AppendOp { answer: AnswerTo::Ticket(_) | AnswerTo::Leadership { .. }, .. }))
-        );
+        let clients = self.gathered().appends;
+        let is_first_async = matches!(self.pending.front(), Some(LogOp::Append(op)) if !op.blocks);
 
         // A single thread is faster if it borrows the lane, and it can borrow only a lane that sleeps.
         let may_borrow = !is_first_async && clients == 1;
@@ -45,7 +52,7 @@ impl LogLane {
         Some(if is_first_async || clients <= FEW_THREADS { clients } else { clients - clients / 4 })
     }
 
-    /// Waits for the expected appends, if that is likely to pay. They are then pending.
+    /// Waits for the expected appends, if that is likely to pay.
     pub(crate) async fn gather(&mut self) {
         let Some(expected) = self.expected.take() else { return };
         let mut looked_at = self.shared.rt.monotonic();
@@ -56,26 +63,23 @@ impl LogLane {
             return;
         }
 
-        let mut gathered = Gathered::default();
-        let bytes_max = self.shared.config.group_bytes_max;
-        self.take_gathered(&mut gathered);
+        let (mut gathered, bytes_max) = (self.gathered(), self.shared.config.group_bytes_max);
         if gathered.has_other || gathered.bytes >= bytes_max || gathered.appends >= expected.appends {
             return;
         }
 
         // The lane writes `leader-epoch-checkpoint` only when nothing is pending. After a wait, that might never be the case.
-        if self.pending.is_empty() && self.shared.contents.with(|contents| self.epochs_are_missing(contents))
-        {
+        if gathered.appends == 0 && self.shared.contents.with(|contents| self.epochs_are_missing(contents)) {
             return;
         }
 
         let mut wait = Wait::new(expected.appends, gathered.appends);
         if let Some(time) = sleep_max {
-            return self.sleep_for_clients(wait, gathered, time).await;
+            return self.sleep_for_clients(expected.appends, wait, time).await;
         }
         while gathered.bytes < bytes_max && self.patience.may_continue(&wait) {
             self.shared.rt.yield_now().await;
-            self.take_gathered(&mut gathered);
+            gathered = self.gathered();
             if gathered.has_other {
                 // Nobody knows whether this wait would have paid.
                 return;
@@ -88,29 +92,25 @@ impl LogLane {
         self.patience.waited(&wait);
     }
 
-    async fn sleep_for_clients(&mut self, mut wait: Wait, mut gathered: Gathered, time: Duration) {
+    async fn sleep_for_clients(&mut self, expected: usize, mut wait: Wait, time: Duration) {
         // Clients on the lane's own executor need no timer.
         yield_task().await;
-        let is_append = |op: &LogOp| matches!(op, LogOp::Append(_));
-        self.shared.log_queue.gather(wait.missing(), is_append, self.shared.rt.sleep(time)).await;
+        let is_complete = |waiting: &VecDeque<LogOp>, count| {
+            let gathered = Gathered::count(waiting);
+            gathered.has_other || gathered.appends >= count
+        };
+        let count = expected.saturating_sub(Gathered::count(&self.pending).appends);
+        self.shared.log_queue.gather(count, is_complete, self.shared.rt.sleep(time)).await;
 
-        self.take_gathered(&mut gathered);
+        let gathered = self.gathered();
         if !gathered.has_other {
             wait.advance(time, gathered.appends);
             self.patience.slept(&wait);
         }
     }
 
-    /// Takes what is queued, and counts the new appends.
-    fn take_gathered(&mut self, gathered: &mut Gathered) {
-        self.take_queued();
-        for op in self.pending.range(gathered.appends..) {
-            let LogOp::Append(op) = op else {
-                gathered.has_other = true;
-                return;
-            };
-            gathered.appends += 1;
-            gathered.bytes += op.bytes.len();
-        }
+    /// It takes nothing from the queue, so that the next appends can still join the last operation.
+    fn gathered(&self) -> Gathered {
+        self.shared.log_queue.with(|_, waiting| Gathered::count(self.pending.iter().chain(&*waiting)))
     }
 }

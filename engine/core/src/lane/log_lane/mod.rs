@@ -20,7 +20,6 @@ mod pause;
 mod replace;
 pub(crate) mod roll;
 pub(crate) mod run;
-mod shared_batches;
 pub(crate) mod small_files;
 mod spare;
 pub(crate) mod start;

@@ -3,10 +3,10 @@
 //! Order: truncate the reserve of the old segment and sync it; create the new files; sync the directory; usually `kraftlog.state`; then
 //! the first write. A crash leaves the old segment complete, and perhaps an empty new one.
 
-use crate::contents::checked::Summaries;
 use crate::contents::segment::{INDEX_ENTRIES_MAX, Segment, TIME_ENTRIES_MAX};
 use crate::files::active_segment::ActiveSegment;
 use crate::files::steps::{now_ms, remove_segment};
+use crate::lane::shared::appends::Part;
 use crate::lane::shared::state::LogLane;
 use crate::metrics::Metrics;
 use crate::values::config::LogConfig;
@@ -21,7 +21,7 @@ use kraftlog_io::{IoError, Rt};
 pub(crate) fn must_roll(
     segment: &Segment,
     waiting: u64,
-    next: &Summaries,
+    next: &Part<'_>,
     config: &LogConfig,
     rt: &dyn Rt,
 ) -> bool {
@@ -29,13 +29,13 @@ pub(crate) fn must_roll(
     if size == 0 {
         return false;
     }
-    let bytes: usize = next.iter().map(|batch| batch.header.size()).sum();
-    let is_old = |begun| is_too_old(begun, next.first().header.max_timestamp, config.segment_ms, rt);
-    size + bytes as u64 > config.segment_bytes_max
+    let (first, last) = (&next.batches[0].header, &next.batches[next.batches.len() - 1].header);
+    let is_old = |begun| is_too_old(begun, first.max_timestamp, config.segment_ms, rt);
+    size + next.bytes.len() as u64 > config.segment_bytes_max
         || segment.first_timestamp.is_some_and(is_old)
         || segment.index_len() >= INDEX_ENTRIES_MAX
         || segment.indexer.time_entries() >= TIME_ENTRIES_MAX
-        || next.last().header.last_offset() - segment.base.0 > i64::from(i32::MAX)
+        || last.last_offset() - segment.base.0 > i64::from(i32::MAX)
 }
 
 /// As in Kafka, the times of the batches decide. If they have gone back by more than the limit, one of them is from a wrong

@@ -7,7 +7,6 @@
 //! [`Contents`](crate::contents::log::Contents).
 
 use crate::contents::log::Contents;
-use crate::lane::shared::failure::Outcome;
 use crate::lane::shared::ops::LogOp;
 use crate::lane::shared::state::{LogLane, Shared};
 use crate::sync::queue::Woken;
@@ -80,18 +79,15 @@ impl LogLane {
         false
     }
 
-    /// Commits the append of the client that has borrowed the lane, and others that join its group. Returns the outcome, and true if the
-    /// lane has more to do.
-    pub(crate) async fn serve_borrower(&mut self) -> (Outcome, bool) {
+    /// Commits the append of the client that has borrowed the lane, and others that join its group. Returns true if the lane has
+    /// more to do.
+    pub(crate) async fn serve_borrower(&mut self) -> bool {
         assert!(self.pending.is_empty(), "the borrower's append is not the first one");
         self.gather().await;
         self.take_queued();
         self.commit_group().await;
         self.shared.metrics.writes.rest();
-        let Some(answer) = self.borrowers_answer.take() else {
-            unreachable!("the first append belongs to a group, and each one in a group gets its outcome")
-        };
-        (answer, self.has_more())
+        self.has_more()
     }
 
     fn has_more(&self) -> bool {

@@ -183,7 +183,6 @@ fn lane(
         expected: None,
         patience: Patience::default(),
         looked_at: None,
-        borrowers_answer: None,
         borrowers_panic: None,
         pause_for: None,
         shared: Arc::clone(shared),

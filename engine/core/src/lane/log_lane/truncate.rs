@@ -14,6 +14,7 @@ use crate::files::batch_start::shorten_segment;
 use crate::files::segment_walk::Walk;
 use crate::files::steps::remove_segment;
 use crate::lane::log_lane::commit::newest_epoch;
+use crate::lane::shared::failure::Failed;
 use crate::lane::shared::ops::{Asked, LogOp, TruncateTo};
 use crate::lane::shared::order::Order;
 use crate::lane::shared::quorum_events::VoterSource;
@@ -27,6 +28,7 @@ use crate::values::outcome::truncate::TruncateError;
 use crate::values::target::target;
 use kraftlog_codecs::names;
 use kraftlog_io::{IoError, OpenHow};
+use std::sync::Arc;
 
 impl LogLane {
     /// Appends that were queued before a truncation are not written.
@@ -54,9 +56,8 @@ impl LogLane {
         let failure =
             self.shared.log_queue.with(|order, _| self.note_failure(order, &failed, AppendError::Truncated));
         self.shared.report_role();
-        for op in failed {
-            self.answer_failed(op, AppendError::Truncated, &failure);
-        }
+        let errors = Arc::new(Failed { failure, group_end: Offset::ZERO, later: AppendError::Truncated });
+        failed.into_iter().for_each(|op| op.answer_failed(&errors));
     }
 
     /// Truncates, and accepts appends again.

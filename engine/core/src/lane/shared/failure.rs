@@ -9,7 +9,7 @@
 //! That tells only one task. Another one may still name the end of its own failed append in `append_records_after`, when other records end
 //! at the same offset. So that offset is refused until the ticket of the failed append has returned its error.
 
-use crate::sync::{AtomicBool, AtomicU64, Mutex, Ordering};
+use crate::sync::{AtomicU64, Mutex, Ordering};
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::append::{AppendError, Appended};
 use std::collections::BTreeMap;
@@ -37,14 +37,14 @@ impl ReceivedFailures {
         KnownFailures(self.newest.load(Ordering::Acquire))
     }
 
-    /// Notes appends that have failed, and forgets the ends that no call can follow any more. These are below `data_end`, where the
+    /// Notes the ends of appends that have failed, and forgets the ends that no call can follow any more. These are below `data_end`, where the
     /// remaining metadata records end.
-    pub(crate) fn add_ends(&self, data_end: (Epoch, Offset), failed: impl Iterator<Item = Appended>) {
+    pub(crate) fn add_ends(&self, data_end: (Epoch, Offset), failed: impl Iterator<Item = (Epoch, Offset)>) {
         let mut ends = self.unreceived_ends.lock();
         *ends = ends.split_off(&data_end);
 
-        for appended in failed {
-            *ends.entry((appended.epoch, appended.end())).or_default() += 1;
+        for end in failed {
+            *ends.entry(end).or_default() += 1;
         }
     }
 
@@ -111,36 +111,25 @@ impl Failure {
     }
 }
 
-/// What the log lane answers to an append.
-pub(crate) type Outcome = Result<Appended, Arc<Failed>>;
-
-/// The error of one append, until its caller takes it.
+/// The errors of the appends that one failure has ended.
 #[derive(Debug)]
 pub(crate) struct Failed {
-    appended: Appended,
-    error: AppendError,
-    failure: Arc<Failure>,
-    /// A ticket can be asked many times.
-    is_delivered: AtomicBool,
+    pub(crate) failure: Arc<Failure>,
+    /// The appends up to this offset get the error of the failure.
+    pub(crate) group_end: Offset,
+    /// The error of the later ones.
+    pub(crate) later: AppendError,
 }
 
 impl Failed {
-    pub(crate) fn new(appended: Appended, error: AppendError, failure: &Arc<Failure>) -> Arc<Failed> {
-        Arc::new(Failed {
-            appended,
-            error,
-            failure: Arc::clone(failure),
-            is_delivered: AtomicBool::new(false),
-        })
-    }
-
-    /// The error for the caller. Calls that begin from now on may append again.
-    pub(crate) fn deliver(self: Arc<Failed>) -> AppendError {
-        if !self.is_delivered.swap(true, Ordering::AcqRel) {
-            self.failure.received.receive_end(self.appended);
+    /// The error for the caller of one append. Calls that begin from now on may append again. A ticket can be asked many
+    /// times, and `is_first` is true only once.
+    pub(crate) fn deliver(&self, appended: Appended, is_first: bool) -> AppendError {
+        if is_first {
+            self.failure.received.receive_end(appended);
         }
 
         self.failure.deliver();
-        self.error.clone()
+        if appended.end() <= self.group_end { (*self.failure.error).clone() } else { self.later.clone() }
     }
 }

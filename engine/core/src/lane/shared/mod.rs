@@ -2,6 +2,8 @@
 //!
 //! Callers and lanes run this code. Lock a queue first, then the contents or the failed appends. Never drop an operation under the lock of a queue.
 
+pub(crate) mod answer;
+pub(crate) mod appends;
 pub(crate) mod begun;
 pub(crate) mod cleaning;
 pub(crate) mod failure;
@@ -10,7 +12,8 @@ pub(crate) mod ops;
 pub(crate) mod order;
 pub(crate) mod quorum_events;
 pub(crate) mod received;
-pub(crate) mod small_batches;
+#[cfg(feature = "loader")]
+pub(crate) mod small_records;
 pub(crate) mod snapshot_ops;
 pub(crate) mod snapshots;
 pub(crate) mod state;

@@ -1,16 +1,13 @@
 //! The operations that callers queue for the log lane and the read lane.
 
-use crate::contents::checked::Summaries;
 use crate::contents::removal::Removed;
 use crate::contents::vote::{NewVoterMark, VoteChange};
 use crate::files::snapshot::publish::Prepared;
-use crate::lane::shared::failure::Outcome;
+use crate::lane::shared::appends::AppendOp;
 use crate::lane::shared::order::{Hold, Leading};
-use crate::sync::budget::Share;
 use crate::sync::oneshot::Sender;
 use crate::values::error::Fenced;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
-use crate::values::outcome::append::Appended;
 use crate::values::outcome::close::{CloseError, CloseReport};
 use crate::values::outcome::delete::DeleteError;
 use crate::values::outcome::epoch::EpochError;
@@ -20,9 +17,7 @@ use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
 use crate::values::position::EpochEnd;
 use crate::values::snapshot::head::SnapshotHead;
 use crate::values::snapshot::receive_error::SnapshotReceiveError;
-use bytes::Bytes;
 use kraftlog_codecs::quorum::QuorumState;
-use std::time::Duration;
 
 /// What the log lane does, in the order of the calls.
 pub(crate) enum LogOp {
@@ -63,56 +58,6 @@ pub(crate) enum LogOp {
     Close {
         answer: Sender<Result<CloseReport, CloseError>>,
     },
-}
-
-/// One append, or several that share a batch.
-pub(crate) struct AppendOp {
-    /// Complete, checked batches with their final offsets.
-    pub(crate) bytes: Bytes,
-    pub(crate) batches: Summaries,
-    pub(crate) appended: Appended,
-    /// [`Order::data_end`](crate::lane::shared::order::Order::data_end) before it.
-    pub(crate) data_end_before: Offset,
-    /// What the leader of these records has committed.
-    pub(crate) high_watermark: Option<Offset>,
-    pub(crate) share: Share,
-    /// Time of the call.
-    pub(crate) called: Duration,
-    pub(crate) answer: AnswerTo,
-}
-
-/// Who gets the outcome of an append.
-pub(crate) enum AnswerTo {
-    Ticket(Sender<Outcome>),
-    /// A client that blocks its thread, and found the lane busy.
-    BlockedThread(Sender<Outcome>),
-    /// The client that has borrowed the lane. It takes the outcome from
-    /// [`borrowers_answer`](crate::lane::shared::state::LogLane::borrowers_answer), so no ticket is allocated.
-    Borrower,
-    /// Nobody: the clients of a `Leadership` wait for the high watermark, and a failure ends it.
-    Leadership {
-        /// The time of each later call whose records have joined this batch.
-        joined_calls: Vec<Duration>,
-    },
-}
-
-impl AppendOp {
-    /// The time of each call whose records it has.
-    pub(crate) fn calls(&self) -> impl Iterator<Item = Duration> {
-        let joined =
-            if let AnswerTo::Leadership { joined_calls } = &self.answer { &joined_calls[..] } else { &[] };
-        std::iter::once(self.called).chain(joined.iter().copied())
-    }
-}
-
-impl AnswerTo {
-    pub(crate) fn send(self, outcome: Outcome, borrowers_answer: &mut Option<Outcome>) {
-        match self {
-            AnswerTo::Ticket(sender) | AnswerTo::BlockedThread(sender) => sender.send(outcome),
-            AnswerTo::Borrower => *borrowers_answer = Some(outcome),
-            AnswerTo::Leadership { .. } => {}
-        }
-    }
 }
 
 /// Begins an epoch as leader. It counts as the newest epoch from the call on, so that nothing older is accepted while

@@ -4,10 +4,9 @@ use crate::contents::log::Contents;
 use crate::contents::reported::Reported;
 use crate::contents::vote::Forgotten;
 use crate::lane::shared::failure::{Failure, KnownFailures};
-use crate::lane::shared::small_batches::SmallBatches;
 use crate::values::election::Election;
 use crate::values::ids::{Epoch, NodeId, Offset};
-use crate::values::outcome::append::AppendError;
+use crate::values::outcome::append::{AppendError, Appended};
 use kraftlog_codecs::quorum::QuorumState;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -37,8 +36,6 @@ pub(crate) struct Order {
     /// Counts everything that ends a leadership. An operation gives this log a leadership, or gives one back, only if
     /// nothing else has ended it since the call.
     pub(crate) turn: u64,
-    /// It is here so that an append needs no second lock.
-    pub(crate) small_batches: SmallBatches,
     /// `None` unless the log belongs to a `Member`.
     pub(crate) reported: Option<Box<Reported>>,
 }
@@ -57,9 +54,23 @@ impl Order {
             new_voter_mark: None,
             holds: 0,
             turn: 0,
-            small_batches: SmallBatches::default(),
             reported: None,
         }
+    }
+
+    /// An append is queued. Returns the [`data_end`](Order::data_end) before it.
+    #[inline]
+    pub(crate) fn append(&mut self, appended: Appended, has_data: bool) -> Offset {
+        let data_end_before = self.data_end;
+        self.next = appended.end();
+        if has_data {
+            self.data_end = self.next;
+        }
+
+        self.last_epoch = self.last_epoch.max(appended.epoch);
+        // After a batch of a newer epoch, no batch of the old one may follow, or no open would accept the log.
+        self.leading.take_if(|leading| leading.epoch < self.last_epoch);
+        data_end_before
     }
 
     /// No append is queued any more, and the log ends at `end`.
@@ -72,6 +83,7 @@ impl Order {
     }
 
     /// Whether a call that knows these failures may append as the leader of `epoch`.
+    #[inline]
     pub(crate) fn check_leads(&self, epoch: Epoch, known: KnownFailures) -> Result<(), AppendError> {
         let led = self.leading.map(|leading| leading.epoch);
         if led != Some(epoch) {

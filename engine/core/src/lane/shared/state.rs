@@ -14,7 +14,7 @@ use crate::files::dir::{LogLease, SharedClusterId};
 use crate::lane::pace::FastestCommit;
 use crate::lane::patience::{Expected, Patience};
 use crate::lane::shared::cleaning::Cleaning;
-use crate::lane::shared::failure::{Outcome, ReceivedFailures};
+use crate::lane::shared::failure::ReceivedFailures;
 use crate::lane::shared::ops::{LogOp, ReadOp};
 use crate::lane::shared::order::Order;
 use crate::lane::shared::snapshots::Snapshots;
@@ -105,6 +105,7 @@ impl Shared {
     }
 
     /// The fence, if there is one.
+    #[inline]
     pub(crate) fn fenced(&self) -> Option<&Fenced> {
         self.fence.get()
     }
@@ -166,8 +167,6 @@ pub(crate) struct LogLane {
     pub(crate) patience: Patience,
     /// When a group was last preceded by a full look for other processes.
     pub(crate) looked_at: Option<Duration>,
-    /// The outcome of the append of the client that has borrowed the lane.
-    pub(crate) borrowers_answer: Option<Outcome>,
     /// A panic while a client had borrowed the lane. Its own task ends with that. The lock is for `Sync`.
     pub(crate) borrowers_panic: Option<Mutex<Box<dyn Any + Send>>>,
     /// The work for which the sleeping lane has a timer.

@@ -6,7 +6,7 @@
 
 use crate::contents::state::State;
 use crate::files::zeros::may_fill_sector;
-use crate::lane::shared::ops::AppendOp;
+use crate::lane::shared::appends::AppendOp;
 use crate::values::ids::Offset;
 use kraftlog_codecs::epochs::EpochEntry;
 use std::time::Duration;
@@ -95,10 +95,10 @@ impl Announced {
         let Some(last) = self.epochs.last() else { return false };
         bytes <= self.group_bytes_max
             && group.all(|op| {
-                let (first, batches) = (&op.batches.first().header, &op.batches);
+                let first = &op.batches[0].header;
                 first.base_offset >= last.start_offset
-                    && (first.leader_epoch, batches.last().header.leader_epoch) == (last.epoch, last.epoch)
-                    && (self.may_have_zero_sectors || !may_fill_sector(&op.bytes))
+                    && (first.leader_epoch, op.appended.epoch.0) == (last.epoch, last.epoch)
+                    && (self.may_have_zero_sectors || !has_many_zeros(op))
             })
     }
 
@@ -116,8 +116,7 @@ impl Announced {
 
         Announced {
             group_bytes_max: self.group_bytes_max.max(bytes.next_power_of_two()),
-            may_have_zero_sectors: self.may_have_zero_sectors
-                || group.clone().any(|op| may_fill_sector(&op.bytes)),
+            may_have_zero_sectors: self.may_have_zero_sectors || group.clone().any(has_many_zeros),
             epochs,
         }
     }
@@ -133,6 +132,10 @@ impl Announced {
         state.group_bytes_max = self.group_bytes_max;
         state.may_have_zero_sectors = self.may_have_zero_sectors;
     }
+}
+
+fn has_many_zeros(op: &AppendOp) -> bool {
+    op.parts().any(|part| may_fill_sector(&op.bytes[part.bytes]))
 }
 
 #[cfg(test)]

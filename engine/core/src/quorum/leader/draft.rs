@@ -100,24 +100,21 @@ impl Draft {
         }
 
         let now_ms = term.log.now_ms();
-        let batches = records.pack(term, now_ms).or_else(|error| {
+        let packed = records.pack(term, now_ms).or_else(|error| {
             // The rules explain a record better than the log does.
             let mut copy = Editor::new(self.image().clone());
             self.apply(Some(&mut copy), records, &rules).and(Err(error))
         })?;
-        let bytes = batches.iter().map(|batch| batch.bytes.len()).sum();
-        let mut share = term.log.take_share_unless_full(bytes, || self.room(term).exists(term.log.ends()))?;
+        let bytes = packed.bytes();
+        let share = term.log.take_share_unless_full(bytes, || self.room(term).exists(term.log.ends()))?;
 
         // This is the last step that can refuse. The image changes here, so a later failure ends the term.
         self.apply(None, records, &rules)?;
         self.replayed = replayed;
         self.editor.provenance_mut().timestamp_ms = now_ms;
 
-        for batch in batches {
-            let share = share.split(batch.bytes.len());
-            let queued = term.log.queue_for_leadership(share, term.epoch, self.end(), batch);
-            self.advance_to(term, queued.map_err(|error| term.end_after(error))?);
-        }
+        let end = packed.queue(term, share, self.end()).map_err(|error| term.end_after(error))?;
+        self.advance_to(term, end);
         self.backlog.push(self.end(), bytes, term.log.options().queue_bytes_max / 2);
         Ok(self.end())
     }

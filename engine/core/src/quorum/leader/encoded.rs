@@ -2,9 +2,13 @@
 
 use super::term::Term;
 use crate::error::EngineError;
+use crate::lane::shared::small_records::SmallRecords;
 use crate::log::leader_batch::LeaderBatch;
 use crate::quorum::error::QuorumError;
+use crate::sync::budget::Share;
 use crate::values::config::LogConfig;
+use crate::values::ids::Offset;
+use crate::values::outcome::append::AppendError;
 use kraftlog_codecs::batch::{HEADER_BYTES, data_record_bytes};
 use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion};
 use kraftlog_codecs::metadata::{BeginTransactionRecord, EndTransactionRecord, MetadataRecord, NoOpRecord};
@@ -23,6 +27,31 @@ pub(super) struct Encoded {
     bytes: Vec<u8>,
     /// The end of each record.
     ends: Vec<usize>,
+}
+
+/// The records of one append, ready for the queue of the log.
+pub(super) enum Packed<I> {
+    Small(SmallRecords<I>),
+    Batches(Vec<LeaderBatch>),
+}
+
+impl<'a, I: ExactSizeIterator<Item = &'a [u8]>> Packed<I> {
+    pub(super) fn bytes(&self) -> usize {
+        match self {
+            Packed::Small(records) => records.bytes,
+            Packed::Batches(batches) => batches.iter().map(|batch| batch.bytes.len()).sum(),
+        }
+    }
+
+    /// Queues them after the records up to `end`, and returns their own end.
+    pub(super) fn queue(self, term: &Term, mut share: Share, end: Offset) -> Result<Offset, AppendError> {
+        match self {
+            Packed::Small(records) => term.log.queue_small_records(share, term.epoch, end, records),
+            Packed::Batches(batches) => batches.into_iter().try_fold(end, |end, mut batch| {
+                term.log.queue_own_batch(share.split(batch.bytes.len()), term.epoch, end, &mut batch)
+            }),
+        }
+    }
 }
 
 impl Encoded {
@@ -68,8 +97,19 @@ impl Encoded {
         self.values_in(0..self.ends.len())
     }
 
+    pub(super) fn pack(
+        &self,
+        term: &Term,
+        now_ms: i64,
+    ) -> Result<Packed<impl ExactSizeIterator<Item = &[u8]> + use<'_>>, EngineError> {
+        match SmallRecords::check(term.log.options(), now_ms, self.values()) {
+            Some(records) => Ok(Packed::Small(records)),
+            None => self.batches(term, now_ms).map(Packed::Batches),
+        }
+    }
+
     /// One batch if the records fit, or else a transaction.
-    pub(super) fn pack(&self, term: &Term, now_ms: i64) -> Result<Vec<LeaderBatch>, EngineError> {
+    fn batches(&self, term: &Term, now_ms: i64) -> Result<Vec<LeaderBatch>, EngineError> {
         let (config, count) = (term.log.options(), self.ends.len());
         let build = |records: &Encoded, range| {
             LeaderBatch::build(config, term.epoch, now_ms, records.values_in(range))

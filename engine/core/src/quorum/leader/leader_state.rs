@@ -4,7 +4,6 @@
 use super::draft_lock::DraftLock;
 use super::pauses::Pauses;
 use super::term::Term;
-use crate::contents::observed::Watch;
 use crate::loader::Position;
 use crate::quorum::messages::EndEpochRequest;
 use crate::sync::Mutex;
@@ -26,8 +25,6 @@ pub(crate) struct LeaderState {
     pub(super) loader_goal: Mutex<LoaderGoal>,
     /// The calls that wait for room.
     pub(super) line: Line,
-    /// With it, followers can fetch a batch during its sync.
-    _watch: Watch,
 }
 
 /// What a leader remembers from one check to the next; see `quorum/progress.rs`.
@@ -54,7 +51,6 @@ pub(super) struct LoaderGoal {
 impl LeaderState {
     pub(super) fn new(term: Term) -> LeaderState {
         LeaderState {
-            _watch: term.log.watch(),
             term,
             draft: DraftLock::new(),
             checks: Mutex::default(),
