@@ -27,7 +27,7 @@ const SECONDS_UNTIL_WARNING: u32 = 5;
 #[derive(Default)]
 pub(crate) struct Timer {
     sleepers: Mutex<Sleepers>,
-    /// Notified when the earliest deadline changes.
+    /// Notified when a deadline comes before the next wake-up of the thread.
     earlier: Condvar,
 }
 
@@ -35,6 +35,8 @@ pub(crate) struct Timer {
 struct Sleepers {
     by_deadline: BTreeMap<(Instant, u64), Waker>,
     next_id: u64,
+    /// When the thread looks at the list again. The sleep with this deadline may have been dropped.
+    wakes_at: Option<Instant>,
 }
 
 /// The timer of this process. Starts its thread if it does not run.
@@ -88,9 +90,10 @@ impl Timer {
                 }
                 due.push(first.remove());
             }
-            match sleepers.by_deadline.first_key_value() {
+            sleepers.wakes_at = sleepers.by_deadline.first_key_value().map(|((deadline, _), _)| *deadline);
+            match sleepers.wakes_at {
                 _ if !due.is_empty() => drop(sleepers),
-                Some((&(deadline, _), _)) => drop(self.earlier.wait_timeout(sleepers, deadline - now)),
+                Some(deadline) => drop(self.earlier.wait_timeout(sleepers, deadline - now)),
                 None => drop(self.earlier.wait(sleepers)),
             }
             // Wakers are unknown code: never call them with the lock held.
@@ -144,11 +147,10 @@ impl Future for Sleep {
             }
         };
         let old = sleepers.by_deadline.insert((deadline, id), waker);
-        let earliest =
-            sleepers.by_deadline.first_key_value().is_some_and(|(first, _)| *first == (deadline, id));
+        let is_earlier = sleepers.wakes_at.is_none_or(|wakes_at| deadline < wakes_at);
         drop(sleepers);
         drop(old);
-        if earliest {
+        if is_earlier {
             self.timer.earlier.notify_one();
         }
         self.id = Some(id);
