@@ -116,6 +116,8 @@ struct Progress {
     directory_id: Option<Uuid>,
     has_fetched_since_check: bool,
     has_fetched_since_announcement: bool,
+    /// It has confirmed the reads up to this number.
+    confirmed_read: u64,
     /// The snapshot that the leader checks before this replica gets its first part.
     suspect_snapshot: Option<SnapshotId>,
 }
@@ -274,6 +276,28 @@ impl Replicas {
         progress.is_unreachable = !is_answered;
         progress.unanswered = if is_suspect { progress.unanswered.saturating_add(1) } else { 0 };
         progress.unanswered >= ANNOUNCEMENTS_UNTIL_WARNING
+    }
+
+    /// Notes that this voter has confirmed the reads up to `read`. Returns up to which one a majority has. The
+    /// leader confirms the same reads.
+    pub(crate) fn note_confirmation(&mut self, voters: &[ReplicaKey], replica: ReplicaKey, read: u64) -> u64 {
+        if let Some(progress) = self.progress_of(voters, replica) {
+            progress.confirmed_read = read;
+        }
+
+        let confirmed_by = |voter: &ReplicaKey| match self.fetched.get(voter) {
+            _ if voter.names(self.leader) => read,
+            Some(progress) => progress.confirmed_read,
+            None => 0,
+        };
+        reached_by_majority(voters.iter().map(confirmed_by).collect()).unwrap_or(0)
+    }
+
+    /// The other voters that are neither silent nor new, each with the directory that fetches for it.
+    pub(crate) fn fetching_voters(&self, voters: &[ReplicaKey]) -> Vec<ReplicaKey> {
+        let with_directory =
+            |voter: &ReplicaKey| Some(ReplicaKey { directory_id: self.directory_of(*voter)?, ..*voter });
+        voters.iter().filter_map(with_directory).collect()
     }
 
     /// The time that this replica has last needed from an answer to its next fetch.

@@ -88,17 +88,37 @@ pub struct VoteRequest {
     pub needs_all: bool,
 }
 
-/// Kafka's BeginQuorumEpoch request: the sender leads.
+/// Kafka's BeginQuorumEpoch request: the sender leads. With it, a leader also lets a voter confirm its
+/// [reads](super::Leadership::read).
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct BeginEpochRequest {
     /// The cluster of the sender.
     pub cluster: Cluster,
-    /// The receiver. The id -1 means any.
+    /// The receiver. A negative id means any. One below -1 numbers a request for reads, which the voter with this
+    /// directory confirms with the [code](Refusal::code) 84.
     pub voter: ReplicaKey,
     /// The sender.
     pub leader: Leader,
 }
+
+/// The receiver in a request that this voter confirm the reads up to `read`. The request has no field for a number,
+/// so it is in the id. Kafka and kraftlog 0.1.5 ignore a receiver with a negative id, and only accept the leader.
+pub(super) fn receiver_for_read(voter: ReplicaKey, read: u64) -> ReplicaKey {
+    let number = (read % (1 << 30)) as i32;
+    ReplicaKey { id: NodeId(-2 - number), ..voter }
+}
+
+impl BeginEpochRequest {
+    /// True if it asks this replica to confirm reads.
+    pub(super) fn is_for_read_by(&self, replica: ReplicaKey) -> bool {
+        self.voter.id.0 < -1 && self.voter.directory_id == replica.directory_id
+    }
+}
+
+/// `ELECTION_NOT_NEEDED`, with which a voter confirms reads. `Ok` would not do: Kafka and kraftlog 0.1.5 also answer
+/// that if they have lost their log.
+pub(super) const CONFIRMED: Refusal = Refusal::Code(84);
 
 /// Kafka's EndQuorumEpoch request: the sender has resigned. It goes to each of the successors.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -2,7 +2,9 @@
 
 use crate::error::EngineError;
 use crate::quorum::member::Member;
-use crate::quorum::messages::{Answer, BeginEpochRequest, Cluster, EndEpochRequest, Refusal, VoteRequest};
+use crate::quorum::messages::{
+    Answer, BeginEpochRequest, CONFIRMED, Cluster, EndEpochRequest, Refusal, VoteRequest,
+};
 use crate::values::election::{Election, ReplicaKey};
 use crate::values::ids::{Epoch, Leader, Offset};
 use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
@@ -44,7 +46,8 @@ impl Member {
         Ok(self.answer_with(request, self.election(), result))
     }
 
-    /// Stores the leader that announces itself. It is durable on return.
+    /// Stores the leader that announces itself. It is durable on return. The confirmation of a
+    /// [read](crate::quorum::Leadership::read) changes nothing, and waits for nothing.
     ///
     /// # Errors
     /// The log is closed, or could not store it. Send no answer then.
@@ -53,8 +56,11 @@ impl Member {
         request: BeginEpochRequest,
     ) -> Result<Answer<BeginEpochRequest>, EngineError> {
         let accepted = self.accept_leader(&request.cluster, request.leader).await?;
-        let result = accepted.and_then(|()| self.check_receiver(request.voter));
+        let mut result = accepted.and_then(|()| self.check_receiver(request.voter));
 
+        if result.is_ok() && self.confirms(&request) {
+            result = Err(CONFIRMED);
+        }
         Ok(self.answer_with(request, self.election(), result))
     }
 
@@ -75,6 +81,14 @@ impl Member {
         }
 
         Ok(self.answer_with(request, self.election(), result))
+    }
+
+    /// True if this voter is asked to confirm reads, and can promise that it has never been in a later epoch.
+    fn confirms(&self, request: &BeginEpochRequest) -> bool {
+        // In this order, because a voter enters the newest epoch before it stops being new.
+        request.is_for_read_by(self.key())
+            && !self.is_new_voter()
+            && self.election().known_leader() == Some(request.leader)
     }
 
     /// As in Kafka, the pause doubles with each place after the first.

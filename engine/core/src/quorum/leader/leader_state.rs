@@ -3,6 +3,7 @@
 
 use super::draft_lock::DraftLock;
 use super::pauses::Pauses;
+use super::reads::Reads;
 use super::term::Term;
 use crate::loader::Position;
 use crate::quorum::messages::EndEpochRequest;
@@ -25,6 +26,7 @@ pub(crate) struct LeaderState {
     pub(super) loader_goal: Mutex<LoaderGoal>,
     /// The calls that wait for room.
     pub(super) line: Line,
+    pub(crate) reads: Reads,
 }
 
 /// What a leader remembers from one check to the next; see `quorum/progress.rs`.
@@ -59,6 +61,7 @@ impl LeaderState {
             pauses: Arc::default(),
             loader_goal: Mutex::default(),
             line: Line::new(),
+            reads: Reads::new(),
         }
     }
 }

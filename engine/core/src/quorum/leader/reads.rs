@@ -1,26 +1,82 @@
-//! Linearizable reads.
+//! Linearizable reads, and the writes that change nothing.
 //!
-//! A leader may have a successor of which it has not heard. So a read waits for the commit of a record that
-//! was appended after the read began. All records that any leader has acknowledged before are earlier in the
-//! log than that one. This needs no clock, and no message that Kafka lacks.
+//! A leader may have a successor of which it has not heard. So a read waits for the commit of the state that it has
+//! seen, and for a proof that no later leader had committed anything when the read began. No proof needs a clock.
 //!
-//! A read first waits for the records that are queued. So the reads that come during one commit share the
-//! next record, and they append none if another client has.
+//! # The proof by confirmations
+//! After the read has begun, a majority of the voters says that it is still in this epoch. The first commit of a
+//! later leader is durable on a majority, too, and a voter with a record of an epoch is never in an older one. One
+//! voter is in both majorities, so that commit came after its answer. `run/confirming.rs` asks the voters, and
+//! `Member::confirms` answers from memory.
+//!
+//! - **An answer counts only for the reads that began before its request.** Each read takes the next number, and a
+//!   request has the newest one. So the reads that wait share a request, and a response that the network repeats
+//!   proves nothing new.
+//! - **A new voter confirms nothing.** It may have lost the records of that later leader. Only the voter itself knows
+//!   that, because it may have lost them after its last fetch.
+//! - **A voter of Kafka or of kraftlog 0.1.5 confirms nothing.** It accepts the request as an announcement, also if it
+//!   has just lost its log. So a confirmation is an answer that these never give; see `messages.rs`.
+//! - **Only the directory that fetches for a voter confirms**, as only that one counts for a commit.
+//! - **A voter that is still storing a newer epoch may confirm.** It grants no vote and takes no record of that epoch
+//!   before it has stored it, and from then on it refuses.
+//! - **The majority is one of the newest voters in this log**, committed or not. A later leader has the last committed
+//!   voter set or the next one, and changes none before its first commit. Majorities of two such sets have a voter in
+//!   common. The leader counts itself only if it is a voter, and only while its term lasts.
+//!
+//! # The proof by a record
+//! Confirmations can fail where commits work: the voters are such older ones, they fetch but cannot be reached, or
+//! nobody polls `Member::run`. Then the read waits for the commit of a record that was appended after it began. All
+//! that any leader has acknowledged before is earlier in the log. The read first waits for the records that are
+//! queued. So the reads that come during one commit share the next record, and append none if another client has.
+//!
+//! A read takes the proof that comes first. It delays the record only while confirmations arrive in time.
 
 use super::draft::Draft;
 use super::leadership::Leadership;
+use crate::contents::observed::{Observed, View};
 use crate::error::EngineError;
 use crate::sync::turn::let_others_run;
+use crate::values::election::ReplicaKey;
 use crate::values::error::ErrorKind;
 use crate::values::ids::Offset;
+use futures_util::future::{Either, select};
 use kraftlog_image::Image;
+use std::pin::pin;
+use std::time::Duration;
+
+/// A busy machine can delay a task for this long.
+const PATIENCE_MIN: Duration = Duration::from_millis(10);
+/// A read can wait for the request before its own, so it needs up to two round trips.
+const PATIENCE_ROUND_TRIPS: u32 = 4;
+
+/// The reads of one leadership, numbered from 1. The loop waits for one value and the reads for the other, so that no
+/// read wakes another one.
+pub(crate) struct Reads {
+    newest: Observed<Newest>,
+    confirmed: Observed<Confirmed>,
+}
+
+/// The number of the last read that has begun.
+struct Newest(u64);
+
+#[derive(Default, Clone, Copy)]
+struct Confirmed {
+    /// A majority has confirmed the reads up to this one.
+    read: u64,
+    /// How long a read waits before it needs a record. `None` before the first confirmation, and after a late one.
+    patience: Option<Duration>,
+}
 
 impl Leadership {
     /// The committed state of the cluster, with each record that any leader has acknowledged before this
     /// call: a linearizable read.
     ///
-    /// It waits for one or two commits. If nobody else appends meanwhile, it appends a `NoOpRecord`, which
-    /// concurrent reads share. An only voter appends nothing.
+    /// It waits for the commit of the records that are queued, and for one or two round trips in which
+    /// [`Member::run`](crate::quorum::Member::run) asks the voters to confirm this leader. That needs no disk, and
+    /// concurrent reads share the requests. An only voter asks nobody.
+    ///
+    /// If no majority confirms in time, the read waits for a new commit instead, if needed that of a `NoOpRecord`.
+    /// It always does so with a loop of your own, and if it needs a voter of Kafka or of kraftlog 0.1.5.
     ///
     /// # Errors
     /// The leadership is not active, or has ended first; ask the next leader.
@@ -37,28 +93,112 @@ impl Leadership {
     /// For a call that has seen the draft end at `end`: waits until that state is committed, and until it is
     /// certain that no other leader had committed anything newer by then.
     pub(super) async fn confirm(&self, end: Offset) -> Result<(), EngineError> {
+        if self.member().is_only_voter() {
+            // After the end of the term, those could be the voters of another leader.
+            self.term().check()?;
+            let_others_run().await;
+        } else {
+            // Boxed, because each `write` would otherwise carry this future.
+            Box::pin(self.prove(end)).await?;
+        }
+        self.term().committed(end).await
+    }
+
+    /// Notes that this voter has confirmed the reads up to `read`.
+    pub(crate) fn note_confirmation(&self, voter: ReplicaKey, read: u64) -> Result<(), EngineError> {
+        let (read, round_trip) = self.term().with_replicas(|replicas, voters| {
+            (replicas.note_confirmation(voters, voter, read), replicas.round_trip(voters, voter))
+        })?;
+        // The term must have lasted during the count, because the leader and its voters are part of it.
+        self.term().check()?;
+
+        let patience = PATIENCE_MIN + round_trip * PATIENCE_ROUND_TRIPS;
+        self.state().reads.confirm(read, patience.min(self.member().inner.timers.fetch_wait()));
+        Ok(())
+    }
+
+    async fn prove(&self, end: Offset) -> Result<(), EngineError> {
+        let reads = &self.state().reads;
+        let read = reads.begin();
+
+        let by_confirmations = reads.confirmed.wait(|confirmed| (confirmed.read >= read).then_some(()));
+        let by_record = async {
+            if let Some(patience) = reads.confirmed.view().patience {
+                self.term().log.rt().sleep(patience).await;
+                reads.confirmed.change_quietly(|confirmed| confirmed.patience = None);
+            }
+            self.prove_by_record(end).await
+        };
+
+        match select(pin!(by_confirmations), pin!(by_record)).await {
+            Either::Left(_) => Ok(()),
+            Either::Right((proven, _)) => proven,
+        }
+    }
+
+    async fn prove_by_record(&self, end: Offset) -> Result<(), EngineError> {
         let term = self.term();
         let_others_run().await;
         term.committed(end).await?;
 
+        let end_of_proof =
+            |draft: &mut Draft| if draft.end() > end { Ok(end + 1) } else { draft.append_no_op(term) };
         let proof = loop {
-            match self.with_draft(|draft| self.end_of_proof(draft, end)).await {
+            match self.with_draft(end_of_proof).await {
                 Err(error) if error.kind() == ErrorKind::Retry => self.room().await?,
                 proof => break proof?,
             }
         };
         term.committed(proof).await
     }
+}
 
-    /// What must be committed for a read that has begun at `end`. The records below `end` are.
-    fn end_of_proof(&self, draft: &mut Draft, end: Offset) -> Result<Offset, EngineError> {
-        if draft.end() > end {
-            Ok(end + 1)
-        } else if self.member().is_only_voter() {
-            // That voter set is committed, so nobody else can be elected.
-            Ok(end)
-        } else {
-            draft.append_no_op(self.term())
+impl Reads {
+    pub(super) fn new() -> Reads {
+        Reads { newest: Observed::new(Newest(0)), confirmed: Observed::new(Confirmed::default()) }
+    }
+
+    /// Returns the number of a new read, for which the loop asks the voters.
+    pub(crate) fn begin(&self) -> u64 {
+        self.newest.change(|Newest(read)| {
+            *read += 1;
+            *read
+        })
+    }
+
+    pub(crate) fn newest(&self) -> u64 {
+        self.newest.view()
+    }
+
+    pub(crate) fn is_confirmed(&self, read: u64) -> bool {
+        self.confirmed.view().read >= read
+    }
+
+    /// Waits until a later read has begun.
+    pub(crate) async fn begun_after(&self, read: u64) {
+        self.newest.wait(|newest| (newest > read).then_some(())).await;
+    }
+
+    /// Only the loop calls it, so nothing comes between the two steps.
+    fn confirm(&self, read: u64, patience: Duration) {
+        if !self.is_confirmed(read) {
+            self.confirmed.change(|confirmed| *confirmed = Confirmed { read, patience: Some(patience) });
         }
+    }
+}
+
+impl View for Newest {
+    type Seen = u64;
+
+    fn view(&self) -> u64 {
+        self.0
+    }
+}
+
+impl View for Confirmed {
+    type Seen = Confirmed;
+
+    fn view(&self) -> Confirmed {
+        *self
     }
 }

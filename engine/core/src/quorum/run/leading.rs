@@ -1,5 +1,6 @@
 //! The timers of a leader, its activation, and its hand-over.
 
+use super::confirming::confirm_reads;
 use super::context::{Calls, Context, first_of};
 use crate::contents::replicas::Replicas;
 use crate::error::EngineError;
@@ -28,7 +29,7 @@ pub(super) async fn lead(
 ) -> Option<Result<(), EngineError>> {
     let timers = first_of(keep_followers(context, leadership), watch_progress(context, leadership));
     let life = first_of(activate_and_wait_for_end(leadership), append_no_ops(context, leadership));
-    let duties = first_of(life, timers);
+    let duties = first_of(first_of(life, confirm_reads(context, leadership)), timers);
 
     let reason = match select(pin!(stop), pin!(duties)).await {
         Either::Left((outcome, _)) => {
@@ -69,7 +70,11 @@ pub(super) fn resignation_at_start(member: &Member) -> Option<EndEpochRequest> {
 async fn activate_and_wait_for_end(leadership: &Leadership) -> EngineError {
     match leadership.activate().await {
         Err(error) if error.kind() != ErrorKind::LeadershipEnded => error,
-        _ => leadership.ended().await,
+        _ => {
+            // This shows whether the voters confirm reads, so that the first one needs no record.
+            leadership.state().reads.begin();
+            leadership.ended().await
+        }
     }
 }
 

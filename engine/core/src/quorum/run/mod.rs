@@ -3,6 +3,7 @@
 //! A node follows (`following.rs`) until it has won a campaign, and then leads (`leading.rs`) until that
 //! leadership ends. All of it is one future. It waits only with the sleep of the program.
 
+mod confirming;
 mod context;
 mod fetching;
 mod following;

@@ -63,7 +63,7 @@ fn of_concurrent_writes_each_sees_those_before_and_all_share_their_commits() {
         let created = join_all(names.iter().map(|name| create(&leadership, name))).await;
 
         assert_eq!(created.into_iter().map(Result::unwrap).filter(|is_new| *is_new).count(), 100);
-        assert_eq!(queued_end(&leadership), end_before + 101, "the last refusals share one NoOpRecord");
+        assert_eq!(queued_end(&leadership), end_before + 100, "the refusals need no record");
         assert!(groups() - groups_before <= 10, "{} groups", groups() - groups_before);
     });
 }

@@ -9,13 +9,15 @@ use kraftlog_codecs::batch::Batches;
 
 /// The answer of a node that is storing a newer epoch.
 const BROKER_NOT_AVAILABLE: i16 = 8;
+/// The confirmation of a read. Only a leader of kraftlog asks for it.
+const ELECTION_NOT_NEEDED: i16 = 84;
 
 impl Ledger {
     /// A node sends any answer.
     pub(crate) fn answers<R, T>(&self, answer: &Answer<R, T>) -> Checked {
         use Refusal::{Code, InvalidRequest, OtherCluster, OtherVoter};
         if let Err(refusal @ (InvalidRequest | OtherCluster | OtherVoter | Code { .. })) = &answer.result
-            && refusal.code() != BROKER_NOT_AVAILABLE
+            && ![BROKER_NOT_AVAILABLE, ELECTION_NOT_NEEDED].contains(&refusal.code())
         {
             return Err(format!(
                 "it refuses the {} of a correct node with {refusal:?}",
