@@ -1,6 +1,6 @@
 //! `Leadership::append` until each voter has loaded the records. One iteration is one append of each task.
 //!
-//! In `member fence`, one iteration fences a broker.
+//! In `member fence`, one iteration fences a broker. In `member read`, it is one linearizable read with three voters.
 
 use criterion::{Criterion, SamplingMode, Throughput, criterion_group, criterion_main};
 use kraftlog_benches::quorum::{Fencing, Length, Quorum, Row, Way};
@@ -66,5 +66,25 @@ fn fence(criterion: &mut Criterion) {
     group.finish();
 }
 
-criterion_group!(benches, appends, fence);
+fn read(criterion: &mut Criterion) {
+    let base = place::fresh(env!("CARGO_TARGET_TMPDIR"));
+    let row = Row::parse("3x0x10000x1x1").expect("a valid row");
+    let mut group = criterion.benchmark_group("member read");
+
+    place::in_new_dir(base.path(), |dir| {
+        let mut quorum = None;
+        group.bench_function("3 voters", |bencher| {
+            let quorum = quorum.get_or_insert_with(|| Quorum::start(dir, row, Way::Default));
+            let leadership = quorum.leadership();
+            bencher.iter(|| quorum.block_on(leadership.read()).expect("the leader stays"));
+        });
+
+        if let Some(quorum) = quorum {
+            quorum.close();
+        }
+    });
+    group.finish();
+}
+
+criterion_group!(benches, appends, fence, read);
 criterion_main!(benches);
