@@ -118,6 +118,8 @@ const QUORUM_EVENTS: &[&str] = &[
     "loop dropped",
     "loop stopped",
     "read answered",
+    "read with late answers",
+    "read with voters that have lost their logs",
     "register set",
     "register not as expected",
     "register perhaps set",

@@ -27,6 +27,8 @@ pub(super) struct Cluster {
     /// A node is likely to stop while it has such a task. Short tasks would rarely meet a stop at a random time.
     pub(super) stops_in: BTreeMap<NodeId, Task>,
     pub(super) full_disks: BTreeSet<NodeId>,
+    /// This machine gets no turn, so its clock stands still, too.
+    pub(super) paused: Option<NodeId>,
     pub(super) rng: fastrand::Rng,
 }
 
@@ -44,6 +46,7 @@ impl Cluster {
             machines: BTreeMap::new(),
             stops_in: BTreeMap::new(),
             full_disks: BTreeSet::new(),
+            paused: None,
             rng,
         };
         for id in setup.ids() {
@@ -56,7 +59,7 @@ impl Cluster {
     /// The ledger sees each node after its turn. So it knows all other nodes exactly while one of them runs.
     pub(super) fn tick(&self) -> Result<(), String> {
         self.world.clock.tick();
-        for (id, machine) in &self.machines {
+        for (id, machine) in self.machines.iter().filter(|(id, _)| Some(**id) != self.paused) {
             machine.block_on(machine.rt().sleep(Duration::from_millis(1)));
             if let Some(node) = self.world.node(*id) {
                 node.show();
@@ -75,7 +78,12 @@ impl Cluster {
     }
 
     /// Ends all tasks of a node where they are, and starts it on the disk that `leave` returns.
-    pub(super) fn restart(&mut self, id: NodeId, event: &'static str, leave: fn(&SimDisk, u64) -> SimDisk) {
+    pub(super) fn restart(
+        &mut self,
+        id: NodeId,
+        event: &'static str,
+        leave: impl FnOnce(&SimDisk, u64) -> SimDisk,
+    ) {
         self.world.event(id, event, "");
         self.free_disk(id);
         let disk = leave(self.machines[&id].disk(), self.rng.u64(..));

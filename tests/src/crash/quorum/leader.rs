@@ -65,7 +65,7 @@ async fn serve_clients(node: &Rc<Node>, leadership: &Leadership) -> Option<()> {
     }
 }
 
-async fn read(node: &Node, leadership: &Leadership) -> Option<()> {
+pub(super) async fn read(node: &Node, leadership: &Leadership) -> Option<()> {
     node.show();
     let committed = node.world.ledger.borrow().committed_end();
     if leadership.image().is_ok_and(|image| Offset(image.provenance().end_offset) < committed) {

@@ -8,6 +8,7 @@
 //!
 //! - `parts`: the course of a history. `progress`: the part in which only a majority is healed.
 //!   `catch_up`: the part in which a node is behind, on a link that is slow or fails.
+//!   `deposed`: the part in which a leader with a successor gets reads.
 //! - `setup`, `cluster`, `faults`, and `disk_fault`: the machines, and what happens to them.
 //! - `world`, `node`, `network`, and `links`: tasks and messages. `running`, `election`, `leader`, `register`,
 //!   `replication`, `answers`, `subscriber`, and `snapshots` have the tasks.
@@ -20,13 +21,14 @@
 //!
 //! In these histories, a thread that blocks for 30 real seconds counts as a deadlock. They have limits. Tasks switch only at awaits; the
 //! loom models of the engine cover threads. A disk call fails only for lack of space, and never during a
-//! start. Messages go by ids, not by addresses. No node loses its disk. A node that has lost
+//! start. Messages go by ids, not by addresses. A node loses its log only in `deposed`. One that has lost
 //! its last snapshot does not start again.
 
 mod answers;
 mod catch_up;
 mod cluster;
 mod delay;
+mod deposed;
 mod disk_fault;
 mod election;
 mod faults;

@@ -111,6 +111,10 @@ impl Node {
             if !returns || peer.suffers("answer lost", FAULT_ONE_IN) {
                 return;
             }
+            while matches!(answer, Response::BeginEpoch(_)) && peer.world.holds_answers_to.get() == Some(from)
+            {
+                peer.pause(1).await;
+            }
             if peer.suffers("answer repeated", 10) {
                 strays.borrow_mut().push(answer.clone());
             }

@@ -5,7 +5,8 @@
 //!    `catch_up.rs` comes next, and then this part again.
 //! 3. The leadership does not move, although one follower loses its connection and campaigns.
 //! 4. The clients stop. Each node has all committed records, and so each acknowledged append.
-//! 5. All nodes close, and each call returns.
+//! 5. The leader is replaced while it is paused, and then gets reads (`deposed.rs`).
+//! 6. All nodes close, and each call returns.
 
 use super::cluster::Cluster;
 use super::election;
@@ -54,6 +55,7 @@ impl Cluster {
         }
         self.keep_leader(leader)?;
         self.compare_nodes()?;
+        self.read_on_deposed_leader()?;
 
         self.nodes().iter().for_each(Node::close);
         self.wait("end its calls after close", |_| {}, Node::has_ended)

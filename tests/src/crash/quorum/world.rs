@@ -46,6 +46,8 @@ pub(super) struct World {
     pub(super) lost_requests: RefCell<BTreeSet<(NodeId, NodeId)>>,
     /// The same for the answers to these requests.
     pub(super) lost_answers: RefCell<BTreeSet<(NodeId, NodeId)>>,
+    /// The answers to the announcements of this node, also those for reads, arrive when this is unset.
+    pub(super) holds_answers_to: Cell<Option<NodeId>>,
     /// Between these nodes and the others, each answer with many bytes is lost.
     pub(super) behind_black_hole: RefCell<BTreeSet<NodeId>>,
     /// When each sync or transfer that was not quick has ended, and how long it took, in milliseconds.
@@ -105,6 +107,7 @@ impl World {
             separated: RefCell::default(),
             lost_requests: RefCell::default(),
             lost_answers: RefCell::default(),
+            holds_answers_to: Cell::default(),
             behind_black_hole: RefCell::default(),
             slow_steps: RefCell::default(),
             requests_fail: Cell::default(),

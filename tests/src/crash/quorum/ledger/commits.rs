@@ -15,7 +15,9 @@ impl Ledger {
     pub(crate) fn check_majority(&self) -> Checked {
         let (voters, end) = (&self.committers, self.committed_end());
         require!(
-            end == Offset::ZERO || voters.most(|voter| self.is_durable_on(voter, &self.committed)),
+            end == Offset::ZERO
+                || self.has_lost_logs
+                || voters.most(|voter| self.is_durable_on(voter, &self.committed)),
             "the committed records below {end} are not on a majority of {voters:?} any more"
         );
         Ok(())

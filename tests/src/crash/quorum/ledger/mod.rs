@@ -53,6 +53,8 @@ pub(super) struct Ledger {
     committed: Vec<Record>,
     /// The voters whose majority has made the last commit.
     committers: Voters,
+    /// Nodes have lost their logs, and so perhaps the copies that have made a majority.
+    has_lost_logs: bool,
     effects: Effects,
     register: Register,
     /// The nodes that have won the pre-votes for each epoch.
@@ -104,6 +106,7 @@ impl Ledger {
             terms: BTreeMap::new(),
             committed: Vec::new(),
             committers: setup.first_voters(),
+            has_lost_logs: false,
             effects: Effects::default(),
             register: Register::default(),
             candidates: BTreeMap::new(),
@@ -119,6 +122,13 @@ impl Ledger {
         let known = self.known(node);
         (known.view, known.file, known.file_epoch) = (None, None, Epoch::ZERO);
         known.may_be_fenced = false;
+    }
+
+    /// The stopped node starts as after its format.
+    pub(super) fn loses_log(&mut self, node: NodeId) {
+        self.forgets_votes(node);
+        *self.known(node) = Known::default();
+        self.has_lost_logs = true;
     }
 
     pub(super) fn take_events(&mut self) -> Vec<(&'static str, Offset)> {
