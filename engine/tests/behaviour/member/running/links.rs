@@ -21,7 +21,10 @@ fn three_voters() -> Running {
 
 /// Voters whose batches can have 8 MiB, and which write no snapshot by themselves.
 pub(super) fn with_large_batches(voters: i32) -> Running {
-    let mut quorum = Running::new(1, voters);
+    allow_large_batches(Running::new(1, voters))
+}
+
+pub(super) fn allow_large_batches(mut quorum: Running) -> Running {
     for node in &mut quorum.nodes {
         *node = restart_with(&quorum.place, node.clone(), |options| {
             (options.batch_records_max, options.snapshot_every_bytes) = (1000, 1 << 40);
