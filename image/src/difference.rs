@@ -5,6 +5,7 @@ use crate::image::Image;
 use crate::map::{Change, Map};
 use crate::nodes::{Broker, Controller};
 use crate::partition::Partition;
+use crate::prefetch::prefetched;
 use crate::security::{Acl, DelegationToken, ScramCredential, ScramUser};
 use crate::settings::{ConfigResource, ConfigValue, Quota, QuotaEntity};
 use crate::topic_difference::DifferentPartitions;
@@ -121,9 +122,14 @@ fn of_acls(acls: Change<&Map<Uuid, Acl>>) -> impl Iterator<Item = Difference<'_>
         Change { .. } => 2,
     };
 
-    (0..=3)
-        .flat_map(move |step| acls.entries().filter(move |(_, change)| step_of(*change) == step))
-        .map(|(id, change)| Difference::Acl(*id, change))
+    // One pass finds all steps. Nothing is done before the caller gets this far.
+    std::iter::once(acls).flat_map(move |acls| {
+        let mut steps = [const { Vec::new() }; 4];
+        for (id, change) in prefetched(acls.entries(), move |(_, change)| step_of(*change)) {
+            steps[step_of(change)].push((id, change));
+        }
+        steps.into_iter().flatten().map(|(id, change)| Difference::Acl(*id, change))
+    })
 }
 
 /// The topics that may differ, in the order of their ids. But if a name passes to a lower id, its old topic is removed just before that id.
@@ -134,10 +140,11 @@ fn different_topics<'a>(before: &'a Topics, after: &'a Topics) -> impl Iterator<
         }
         let id = topic.iter().next().expect("one image has the topic").id();
 
-        let replaced = topic.after.and_then(|new| before.by_name(new.name())).filter(|old| old.id() > id);
+        let replaced =
+            topic.after.and_then(|new| before.by_name_bytes(new.name_bytes())).filter(|old| old.id() > id);
         let early_removal = replaced.map(|old| Change { before: Some(old), after: None });
 
-        let successor = topic.before.and_then(|old| after.by_name(old.name()));
+        let successor = topic.before.and_then(|old| after.by_name_bytes(old.name_bytes()));
         let rest = if successor.is_some_and(|new| new.id() < id) {
             // Its removal came before its successor.
             topic.after.map(|new| Change { before: None, after: Some(new) })

@@ -10,7 +10,7 @@
 use crate::error::{Conflict, ReplayError};
 use crate::image::State;
 use crate::incomplete::{Incomplete, Missing};
-use crate::new_topics::NewTopic;
+use crate::new_topics::{NewTopic, NewTopics};
 use crate::nodes::{Broker, Controller};
 use crate::security::{Acl, DelegationToken, ScramCredential, ScramUser};
 use crate::settings::{ConfigResource, ConfigValue, Quota, QuotaEntity};
@@ -75,9 +75,23 @@ impl Draft {
         self.editor.flush(&mut self.state.topics);
     }
 
-    /// The number of topics that `flush` has to sort.
-    pub(crate) fn new_topic_count(&self) -> usize {
-        self.editor.new.len()
+    /// As `flush`, but the caller puts the new topics into the state.
+    pub(crate) fn take_new_topics(&mut self) -> NewTopics {
+        assert!(self.waiting.is_empty(), "the waiting changes were applied");
+        self.editor.close_page(&mut self.state.topics);
+        std::mem::take(&mut self.editor.new)
+    }
+
+    /// The topics that are not in the state yet.
+    pub(crate) fn new_topics(&mut self) -> &mut NewTopics {
+        &mut self.editor.new
+    }
+
+    /// As [`add_topic`](Draft::add_topic), for a topic that the caller checks.
+    pub(crate) fn push_topic(&mut self, new: NewTopic, partitions: usize) {
+        self.editor.close_page(&mut self.state.topics);
+        self.state.topics.partition_count += partitions;
+        self.editor.new.push(new);
     }
 
     /// The same as the record of the topic at `offset`, and then those of its partitions.
@@ -89,8 +103,7 @@ impl Draft {
     ) -> Result<(), ReplayError> {
         match self.editor.check_new(&mut self.state.topics, &new) {
             Ok(()) => {
-                self.state.topics.partition_count += partitions;
-                self.editor.new.push(new);
+                self.push_topic(new, partitions);
                 Ok(())
             }
             Err(conflict) => {
@@ -207,13 +220,14 @@ impl State {
             R::ProducerIds(record) => {
                 self.next_producer_id = Some(record.next_producer_id).filter(|id| *id >= 0)
             }
-            R::AccessControlEntry(record) => self.acls.insert(record.id, Acl::of(record)),
+            R::AccessControlEntry(record) => {
+                self.acls.insert(record.id, Arc::new(Acl::of(record, |text| text.into())))
+            }
             R::RemoveAccessControlEntry(record) => {
-                self.acls.remove(&record.id).ok_or(Conflict::UnknownAcl(record.id))?;
+                self.acls.remove(record.id).ok_or(Conflict::UnknownAcl(record.id))?;
             }
             R::UserScramCredential(record) => {
-                let user = ScramUser { mechanism: record.mechanism, name: record.name.into() };
-                self.scram_credentials.insert(user, ScramCredential::of(record));
+                self.scram_credentials.insert(ScramUser::of(record), ScramCredential::of(record));
             }
             R::RemoveUserScramCredential(record) => {
                 let user = ScramUser { mechanism: record.mechanism, name: record.name.into() };

@@ -73,7 +73,11 @@ impl Editor {
 
         let state = Arc::make_mut(&mut self.image.state);
         match applied {
-            Ok(()) => self.topics.flush(&mut state.topics),
+            Ok(()) => {
+                // While it shares the trees, each new topic would copy its paths.
+                drop(undo);
+                self.topics.flush(&mut state.topics);
+            }
             Err(_) => undo.restore(state, &mut self.topics),
         }
         applied

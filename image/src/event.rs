@@ -154,6 +154,6 @@ pub(crate) fn of_topic(
 
 impl State {
     pub(crate) fn configs_of(&self, topic: &Topic) -> Option<&Settings<ConfigValue>> {
-        self.configs.get(&ConfigResource { resource_type: TOPIC, name: topic.shared_name().clone() })
+        self.configs.get(&ConfigResource::topic(topic.name()))
     }
 }

@@ -1,5 +1,6 @@
 //! The image and what can be read from it. `draft.rs` creates new ones.
 
+use crate::acls::Acls;
 use crate::incomplete::Incomplete;
 use crate::map::Map;
 use crate::nodes::{Broker, Controller};
@@ -7,6 +8,7 @@ use crate::security::{Acl, DelegationToken, ScramCredential, ScramUser};
 use crate::settings::{ConfigResource, ConfigValue, Quota, QuotaEntity, Settings};
 use crate::topics::Topics;
 use kraftlog_codecs::features::MetadataVersion;
+use kraftlog_codecs::metadata::AccessControlEntryRecord;
 use kraftlog_codecs::uuid::Uuid;
 use std::sync::Arc;
 
@@ -48,7 +50,7 @@ pub(crate) struct State {
     pub(crate) configs: Map<ConfigResource, Settings<ConfigValue>>,
     pub(crate) quotas: Map<QuotaEntity, Settings<Quota>>,
     pub(crate) next_producer_id: Option<i64>,
-    pub(crate) acls: Map<Uuid, Acl>,
+    pub(crate) acls: Acls,
     pub(crate) scram_credentials: Map<ScramUser, ScramCredential>,
     pub(crate) delegation_tokens: Map<Arc<str>, DelegationToken>,
 }
@@ -123,7 +125,7 @@ impl Image {
 
     /// The ACLs by their ids.
     pub fn acls(&self) -> &Map<Uuid, Acl> {
-        &self.state.acls
+        &self.state.acls.by_id
     }
 
     /// The SCRAM credentials by mechanism and user.
@@ -135,6 +137,11 @@ impl Image {
     pub fn delegation_tokens(&self) -> &Map<Arc<str>, DelegationToken> {
         &self.state.delegation_tokens
     }
+}
+
+/// The lowest id of the ACLs that are equal to this one.
+pub fn equal_acl(image: &Image, record: &AccessControlEntryRecord<'_>) -> Option<Uuid> {
+    image.state.acls.equal_to(record)
 }
 
 /// True if the image has a clone.

@@ -277,12 +277,13 @@ fn of_entry(record: &MetadataRecord<'_>, state: &State, visit: impl FnOnce(Diffe
             change.map(|change| Difference::Quota(&entity, record.key, change)).map(visit)
         }
         MetadataRecord::AccessControlEntry(record) => {
-            let acl = Acl::of(record);
-            let change = Change { before: state.acls.get(&record.id), after: Some(&acl) }.if_different();
+            let acl = Acl::of(record, |text| text.into());
+            let change =
+                Change { before: state.acls.by_id.get(&record.id), after: Some(&acl) }.if_different();
             change.map(|change| Difference::Acl(record.id, change)).map(visit)
         }
         MetadataRecord::RemoveAccessControlEntry(record) => {
-            let change = Change { before: state.acls.get(&record.id), after: None }.if_different();
+            let change = Change { before: state.acls.by_id.get(&record.id), after: None }.if_different();
             change.map(|change| Difference::Acl(record.id, change)).map(visit)
         }
         _ => None,

@@ -13,8 +13,8 @@
 #![doc = include_str!("../README.md")]
 #![forbid(unsafe_code)]
 
+mod acls;
 mod broker_partitions;
-mod config_packer;
 mod difference;
 mod draft;
 mod editor;
@@ -23,13 +23,18 @@ mod entry;
 mod error;
 mod event;
 mod group;
+mod hash_index;
+#[cfg(test)]
+mod hash_index_tests;
 mod image;
 mod incomplete;
+mod jobs;
 mod journal;
 mod load;
 mod loss;
 mod map;
 mod name_order;
+mod new_entries;
 mod new_settings;
 mod new_topics;
 mod nodes;
@@ -43,7 +48,10 @@ mod records;
 mod replay;
 mod replica_codes;
 mod security;
+mod set_packer;
 mod settings;
+mod settings_packer;
+mod shared;
 mod stored_page;
 mod topic_difference;
 mod topic_editor;
@@ -56,6 +64,7 @@ mod trie;
 mod trie_difference;
 #[cfg(test)]
 mod trie_tests;
+mod unchecked_topics;
 mod undo;
 mod waiting_changes;
 mod write;
@@ -86,5 +95,5 @@ pub use write::{SnapshotRecords, WriteError};
 #[doc(hidden)]
 pub mod internal {
     pub use crate::editor::{Editor, Refused};
-    pub use crate::image::is_shared;
+    pub use crate::image::{equal_acl, is_shared};
 }

@@ -2,23 +2,24 @@
 //!
 //! Nobody sees the state before the end, so it is changed in place.
 //!
-//! Invariant: a packed batch has the same result as its records one by one, also in its errors.
+//! Invariant: a packed batch has the same result as its records one by one, also in its first error. That may be
+//! noticed later, so `flush` must come before any record that needs the new topics or settings, and before any other error.
 //!
-//! The threads are those of the caller, and `kraftlog-sort`, which sorts the names at the end.
+//! The threads are those of the caller, and `kraftlog-sort`, which builds some of the trees at the end.
 
 use crate::draft::Draft;
 use crate::error::{Conflict, ReplayError};
 use crate::image::{Image, Provenance};
 use crate::new_settings::NewSettings;
+use crate::new_topics::NewTopic;
 use crate::pack::{BatchPacker, PackedBatch, Part};
+use crate::topics::Topic;
+use crate::unchecked_topics::UncheckedTopics;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::metadata::{MetadataRecord, ReplicaTable};
 use std::fmt;
 use std::num::NonZeroUsize;
-use std::sync::{Arc, Mutex};
-
-/// Fewer topics or settings are sorted in less time than a thread needs to start.
-const SORTED_ON_A_THREAD_MIN: usize = 2048;
+use std::sync::Arc;
 
 /// Builds the image of a snapshot. The caller must check that the file is complete and has correct checksums: a part of a snapshot
 /// gives an image, too.
@@ -28,6 +29,8 @@ const SORTED_ON_A_THREAD_MIN: usize = 2048;
 pub struct SnapshotLoader {
     draft: Draft,
     settings: NewSettings,
+    /// If there are any, they are all topics of the draft.
+    unchecked: UncheckedTopics,
     table: Arc<ReplicaTable>,
     /// Kept between calls of `apply_batch`, because it remembers codes and configs.
     packer: Option<BatchPacker>,
@@ -45,6 +48,7 @@ impl SnapshotLoader {
             table: Arc::clone(draft.state.topics.table.get_or_insert_default()),
             draft,
             settings: NewSettings::default(),
+            unchecked: UncheckedTopics::default(),
             packer: None,
             provenance: Provenance { end_offset, epoch, ..Provenance::default() },
             next: 0,
@@ -62,7 +66,7 @@ impl SnapshotLoader {
     /// Applies the next batch. Of control batches, only the time in the snapshot header is used.
     ///
     /// # Errors
-    /// [`ReplayError`]. The snapshot has no image then.
+    /// [`ReplayError`]. The snapshot has no image then. A topic whose id or name exists may be reported by a later call.
     pub fn apply_batch(&mut self, batch: &Batch<'_>) -> Result<(), ReplayError> {
         let packed = self.packer.get_or_insert_with(|| BatchPacker::new(&self.table)).pack(batch);
         self.apply_packed(packed)
@@ -94,8 +98,8 @@ impl SnapshotLoader {
         let PackedBatch { table, parts, records, timestamp_ms, next_offset, error } = batch;
         assert!(Arc::ptr_eq(&table, &self.table), "the batch was packed for another loader");
         let applied = parts.into_iter().try_for_each(|part| match part {
-            Part::Topic { offset, topic, partitions } => self.draft.add_topic(offset, topic, partitions),
-            Part::Partitions { offset, part } => self.draft.add_pages(offset, &part),
+            Part::Topic { offset, topic, partitions } => self.add_topic(offset, topic, partitions),
+            Part::Partitions { offset, part } => self.add_pages(offset, &part),
             Part::Settings(settings) => {
                 self.settings.append(*settings);
                 Ok(())
@@ -111,7 +115,7 @@ impl SnapshotLoader {
     /// Returns the image.
     ///
     /// # Errors
-    /// The first error of an earlier call.
+    /// The first [`ReplayError`] of the snapshot, also if an earlier call has returned it.
     pub fn finish(self) -> Result<Image, ReplayError> {
         self.finish_with_threads(NonZeroUsize::MIN)
     }
@@ -119,12 +123,12 @@ impl SnapshotLoader {
     /// As [`finish`](SnapshotLoader::finish), on up to this many threads including this one.
     ///
     /// # Errors
-    /// The first error of an earlier call.
+    /// As `finish`.
     pub fn finish_with_threads(mut self, threads: NonZeroUsize) -> Result<Image, ReplayError> {
         if let Some(error) = self.first_error {
             return Err(error);
         }
-        self.flush(threads);
+        self.flush(threads)?;
         Ok(Image {
             state: self.draft.freeze(),
             provenance: self.provenance,
@@ -132,10 +136,32 @@ impl SnapshotLoader {
         })
     }
 
+    fn add_topic(&mut self, offset: i64, topic: NewTopic, partitions: usize) -> Result<(), ReplayError> {
+        let topic_count = self.draft.state.topics.len() + self.draft.new_topics().len();
+
+        // In an incomplete image, a topic that conflicts is left out, so each one needs its answer at once.
+        if topic_count == self.unchecked.len() && self.draft.incomplete.is_none() {
+            self.unchecked.push(offset, &topic);
+            self.draft.push_topic(topic, partitions);
+            return Ok(());
+        }
+        if self.unchecked.len() > 0 {
+            self.flush(NonZeroUsize::MIN)?;
+        }
+        self.draft.add_topic(offset, topic, partitions)
+    }
+
+    fn add_pages(&mut self, offset: i64, part: &Topic) -> Result<(), ReplayError> {
+        if self.unchecked.len() > 0 && self.draft.new_topics().last(part.id()).is_none() {
+            self.flush(NonZeroUsize::MIN)?;
+        }
+        self.draft.add_pages(offset, part)
+    }
+
     #[inline(always)]
     fn apply(&mut self, offset: i64, value: &[u8]) -> Result<(), ReplayError> {
-        if self.settings.len() > 0 && changes_settings(value) {
-            self.flush(NonZeroUsize::MIN);
+        if (self.unchecked.len() > 0 || !self.settings.is_empty()) && !is_independent(value) {
+            self.flush(NonZeroUsize::MIN)?;
         }
         match self.draft.apply(offset, value, false)? {
             Some(_) => Err(ReplayError::new(offset, Conflict::TransactionInSnapshot)),
@@ -144,14 +170,15 @@ impl SnapshotLoader {
     }
 
     /// Puts the new topics and settings into their trees.
-    fn flush(&mut self, threads: NonZeroUsize) {
-        let is_large = self.draft.new_topic_count().min(self.settings.len()) >= SORTED_ON_A_THREAD_MIN;
-        let settings = std::mem::take(&mut self.settings);
-        let sorted = run_both(threads.get() > 1 && is_large, || self.draft.flush(), || settings.sort());
-        sorted.move_to(&mut self.draft.state);
+    fn flush(&mut self, threads: NonZeroUsize) -> Result<(), ReplayError> {
+        let topics = self.draft.take_new_topics();
+        std::mem::take(&mut self.unchecked).check(&topics, threads)?;
+        std::mem::take(&mut self.settings).move_to(&mut self.draft.state, topics, threads);
+        Ok(())
     }
 
     fn fail(&mut self, error: ReplayError) -> ReplayError {
+        let error = self.flush(NonZeroUsize::MIN).err().unwrap_or(error);
         self.first_error.get_or_insert(error).clone()
     }
 }
@@ -167,28 +194,18 @@ impl fmt::Debug for SnapshotLoader {
     }
 }
 
-/// Runs `other` on a new thread if that is wanted and the system has one, and otherwise after `own`.
-fn run_both<T: Send>(wants_thread: bool, own: impl FnOnce(), other: impl FnOnce() -> T + Send) -> T {
-    // A thread that cannot be started does not give its work back.
-    let other = Mutex::new(Some(other));
-    let run = || other.lock().ok().and_then(|mut other| other.take()).expect("it runs once")();
-    std::thread::scope(|scope| {
-        let start =
-            || std::thread::Builder::new().name("kraftlog-sort".to_owned()).spawn_scoped(scope, run).ok();
-        let thread = wants_thread.then(start).flatten();
-        own();
-        thread
-            .map_or_else(run, |thread| thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
-    })
-}
-
-/// True for each type with which [`Draft`] changes configs or ACLs.
-fn changes_settings(value: &[u8]) -> bool {
+/// True for the records of a usual snapshot that are not packed. They need neither topics nor settings.
+fn is_independent(value: &[u8]) -> bool {
     use MetadataRecord as R;
     MetadataRecord::decode(value).is_ok_and(|framed| {
         matches!(
             framed.record,
-            R::Config(_) | R::RemoveTopic(_) | R::AccessControlEntry(_) | R::RemoveAccessControlEntry(_)
+            R::FeatureLevel(_)
+                | R::ZkMigrationState(_)
+                | R::ClusterId(_)
+                | R::RegisterBroker(_)
+                | R::RegisterController(_)
+                | R::ProducerIds(_)
         )
     })
 }

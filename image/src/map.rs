@@ -140,3 +140,15 @@ impl<'a, K: Ord, V: Eq> Change<&'a Map<K, V>> {
             .map(|(key, before, after)| (key, Change { before, after }.map(|value| &**value)))
     }
 }
+
+/// Sorts entries by their keys. Of those with one key, only the last one stays.
+pub(crate) fn sort_and_keep_last<K: Ord, V>(entries: &mut Vec<(K, V)>) {
+    entries.sort_by(|(one, _), (other, _)| one.cmp(other));
+    entries.dedup_by(|later, kept| {
+        let is_same = later.0 == kept.0;
+        if is_same {
+            std::mem::swap(later, kept);
+        }
+        is_same
+    });
+}

@@ -1,16 +1,15 @@
 //! The work on a batch of a snapshot that does not depend on the batches before it, so that any thread can do it.
 //!
-//! Topics, partitions, configs, and ACLs get the form that they have in an image. Every other record, and each one that is not valid
-//! or not completely known, is kept as it is. `load.rs` then applies the parts in the order of their records.
+//! Topics, partitions, configs, quotas, ACLs, users, and tokens get the form that they have in an image. Every other record, and each
+//! one that is not valid or not completely known, is kept as it is. `load.rs` then applies the parts in the order of their records.
 
-use crate::config_packer::ConfigPacker;
 use crate::error::ReplayError;
 use crate::new_settings::NewSettings;
 use crate::new_topics::NewTopic;
-use crate::page::SLOTS;
+use crate::page::{Page, SLOTS};
 use crate::page_editor::PageEditor;
 use crate::partition::Partition;
-use crate::security::Acl;
+use crate::settings_packer::SettingsPacker;
 use crate::topics::Topic;
 use kraftlog_codecs::batch::{Batch, Record};
 use kraftlog_codecs::control::ControlRecord;
@@ -21,6 +20,10 @@ use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
 
+/// Most records other than partitions need more memory than their own bytes. The heap grows for this many of them at once.
+const RECORDS_FOR_GROWTH: usize = 8192;
+const BYTES_FOR_EACH_RECORD: usize = 256;
+
 /// Prepares batches for one [`SnapshotLoader`](crate::SnapshotLoader), in any order. Each thread needs its own.
 pub struct BatchPacker {
     page: PageEditor,
@@ -28,8 +31,11 @@ pub struct BatchPacker {
     open_page: Option<(Uuid, i32)>,
     /// It has the open page.
     group: Option<Group>,
-    configs: ConfigPacker,
-    settings: NewSettings,
+    /// The name of its topic, if that is new.
+    topic_name: String,
+    settings: SettingsPacker,
+    /// The number of records that were not usual partitions.
+    decoded: usize,
     parts: Vec<Part>,
     records: Vec<u8>,
 }
@@ -71,7 +77,9 @@ pub(crate) enum Part {
 /// Consecutive records of one topic.
 struct Group {
     offset: i64,
-    topic: Topic,
+    id: Uuid,
+    /// It is created with its first page, so that it is allocated once.
+    topic: Option<Topic>,
     /// The first record creates the topic.
     is_new: bool,
     partitions: usize,
@@ -83,8 +91,9 @@ impl BatchPacker {
             page: PageEditor::new(table),
             open_page: None,
             group: None,
-            configs: ConfigPacker::default(),
-            settings: NewSettings::default(),
+            topic_name: String::new(),
+            settings: SettingsPacker::default(),
+            decoded: 0,
             parts: Vec::new(),
             records: Vec::new(),
         }
@@ -93,9 +102,7 @@ impl BatchPacker {
     /// Decodes and packs a batch. Errors are returned when it is applied. The checksum is not checked.
     pub fn pack(&mut self, batch: &Batch<'_>) -> PackedBatch {
         let (mut next_offset, mut timestamp_ms) = (batch.header().base_offset, None);
-        if cfg!(target_env = "gnu") {
-            grow_heap(batch.header().size() / 2);
-        }
+        grow_heap(batch.header().size() / 2);
         let is_control = batch.header().is_control();
         let mut pack_all = || {
             for record in batch.records()? {
@@ -130,6 +137,11 @@ impl BatchPacker {
 
     #[inline(never)]
     fn decode_and_pack(&mut self, offset: i64, value: &[u8]) -> bool {
+        self.decoded += 1;
+        if self.decoded.is_multiple_of(RECORDS_FOR_GROWTH) {
+            grow_heap(RECORDS_FOR_GROWTH * BYTES_FOR_EACH_RECORD);
+        }
+
         // The record is only borrowed: to move it takes longer than to decode it.
         let decoded = MetadataRecord::decode(value);
         let Ok(framed) = &decoded else { return false };
@@ -140,14 +152,7 @@ impl BatchPacker {
             MetadataRecord::Topic(record) if record.unknown_tags.is_empty() => {
                 self.begin_group(offset, record.topic_id, Some(record.name));
             }
-            MetadataRecord::Config(record) if record.unknown_tags.is_empty() => {
-                let Some(value) = record.value else { return false };
-                self.configs.add(record, value, &mut self.settings);
-            }
-            MetadataRecord::AccessControlEntry(record) if record.unknown_tags.is_empty() => {
-                self.settings.push_acl(record.id, Arc::new(Acl::of(record)));
-            }
-            _ => return false,
+            record => return self.settings.add(record),
         }
         true
     }
@@ -163,17 +168,17 @@ impl BatchPacker {
 
     fn begin_page(&mut self, offset: i64, topic_id: Uuid, number: i32) {
         self.close_page();
-        if self.group.as_ref().is_none_or(|group| group.topic.id() != topic_id) {
+        if self.group.as_ref().is_none_or(|group| group.id != topic_id) {
             self.begin_group(offset, topic_id, None);
         }
-        self.page.begin(self.group.as_ref().and_then(|group| group.topic.page(number)));
+        self.page.begin(self.group.as_ref().and_then(|group| group.topic.as_ref()?.page(number)));
         self.open_page = Some((topic_id, number));
     }
 
     fn begin_group(&mut self, offset: i64, topic_id: Uuid, name: Option<&str>) {
         self.close_group();
-        let topic = Topic::new(topic_id, name.unwrap_or_default(), &self.page);
-        self.group = Some(Group { offset, topic, is_new: name.is_some(), partitions: 0 });
+        name.unwrap_or_default().clone_into(&mut self.topic_name);
+        self.group = Some(Group { offset, id: topic_id, topic: None, is_new: name.is_some(), partitions: 0 });
     }
 
     #[cold]
@@ -188,34 +193,38 @@ impl BatchPacker {
         if let (Some((_, number)), Some(group)) = (self.open_page.take(), &mut self.group)
             && let Some(page) = self.page.finish()
         {
-            group.partitions += group.topic.set_page(number, page);
+            let create = |first| Topic::new(group.id, &self.topic_name, first);
+            if group.topic.is_none() && number == 0 {
+                (group.topic, group.partitions) = (Some(create(page)), page.len());
+            } else {
+                let topic = group.topic.get_or_insert_with(|| create(Page { used: 0, bytes: &[], ..page }));
+                group.partitions += topic.set_page(number, page);
+            }
         }
     }
 
     fn close_group(&mut self) {
         self.close_page();
-        let Some(Group { offset, topic, is_new, partitions }) = self.group.take() else { return };
+        let Some(Group { offset, id, topic, is_new, partitions }) = self.group.take() else { return };
 
         if is_new {
+            let topic = topic.unwrap_or_else(|| Topic::new(id, &self.topic_name, self.page.empty_page()));
             self.parts.push(Part::Topic { offset, topic: NewTopic::of(topic), partitions });
-        } else if partitions > 0 {
-            self.parts.push(Part::Partitions { offset, part: topic });
+        } else if let Some(part) = topic {
+            self.parts.push(Part::Partitions { offset, part });
         }
     }
 
     /// Settings and topics do not depend on each other, so only a record that is kept fixes their order.
     fn close_all(&mut self) {
         self.close_group();
-        self.configs.close(&mut self.settings);
-        if self.settings.len() > 0 {
-            self.parts.push(Part::Settings(Box::new(std::mem::take(&mut self.settings))));
-        }
+        self.parts.extend(self.settings.take().map(|settings| Part::Settings(Box::new(settings))));
     }
 }
 
 impl PackedBatch {
     /// Offset and value of the metadata records that were not packed, in their order. Only records that set a topic, a partition, a
-    /// config, or an ACL are packed, and only if this build knows all their fields.
+    /// config, a quota, an ACL, a SCRAM credential, or a delegation token are packed, and only if this build knows all their fields.
     pub fn other_records(&self) -> impl Iterator<Item = (i64, &[u8])> {
         self.parts.iter().filter_map(|part| match part {
             Part::Record { offset, value } => Some((*offset, &self.records[value.clone()])),
@@ -256,7 +265,9 @@ fn time_of_header(record: &Record<'_>) -> Option<i64> {
 fn grow_heap(bytes: usize) {
     /// Below glibc's `M_MMAP_THRESHOLD` of 128 KiB, from which a block is not taken from the heap.
     const BLOCK_BYTES: usize = 120 << 10;
-    drop(std::hint::black_box(Vec::from_iter(
-        (0..bytes / BLOCK_BYTES).map(|_| Vec::<u8>::with_capacity(BLOCK_BYTES)),
-    )));
+    if cfg!(target_env = "gnu") {
+        drop(std::hint::black_box(Vec::from_iter(
+            (0..bytes / BLOCK_BYTES).map(|_| Vec::<u8>::with_capacity(BLOCK_BYTES)),
+        )));
+    }
 }

@@ -74,7 +74,7 @@ mod tests {
                 .set(&Partition { id, leader: -1, leader_epoch: epochs(id), ..Partition::default() })
                 .unwrap();
         }
-        StoredPage::new(editor.finish().unwrap(), ())
+        StoredPage::new(editor.finish().unwrap(), &[], ())
     }
 
     #[test]

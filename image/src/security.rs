@@ -15,9 +15,9 @@ pub struct Acl {
     /// Literal or prefixed.
     pub pattern_type: i8,
     /// For example `User:alice`.
-    pub principal: String,
+    pub principal: Arc<str>,
     /// `*`, an address, or a CIDR block.
-    pub host: String,
+    pub host: Arc<str>,
     /// Read, write, and so on.
     pub operation: i8,
     /// Deny or allow.
@@ -81,16 +81,26 @@ impl Acl {
     /// The permission type that allows.
     pub const ALLOW: i8 = 3;
 
-    pub(crate) fn of(record: &AccessControlEntryRecord<'_>) -> Acl {
+    /// Many ACLs have the same principal and host, so `text_of` may share them.
+    pub(crate) fn of(
+        record: &AccessControlEntryRecord<'_>,
+        mut text_of: impl FnMut(&str) -> Arc<str>,
+    ) -> Acl {
         Acl {
             resource_type: record.resource_type,
             resource_name: record.resource_name.into(),
             pattern_type: record.pattern_type,
-            principal: record.principal.into(),
-            host: record.host.into(),
+            principal: text_of(record.principal),
+            host: text_of(record.host),
             operation: record.operation,
             permission_type: record.permission_type,
         }
+    }
+}
+
+impl ScramUser {
+    pub(crate) fn of(record: &UserScramCredentialRecord<'_>) -> ScramUser {
+        ScramUser { mechanism: record.mechanism, name: record.name.into() }
     }
 }
 

@@ -1,8 +1,8 @@
 //! Keys and values of dynamic configs and client quotas.
 
-use crate::map::Map;
+use crate::map::{Map, sort_and_keep_last};
 use kraftlog_codecs::metadata::{ClientQuotaRecord, ConfigRecord};
-use std::collections::BTreeMap;
+use std::borrow::Cow;
 use std::fmt;
 use std::sync::Arc;
 
@@ -27,7 +27,10 @@ pub struct ConfigValue(pub(crate) Box<str>);
 
 /// The clients that a quota is for.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct QuotaEntity(Arc<[(String, Option<String>)]>);
+pub struct QuotaEntity(Arc<[EntityPart]>);
+
+/// A type and a name. The types that Kafka knows need no memory.
+type EntityPart = (Cow<'static, str>, Option<Box<str>>);
 
 /// The value of a quota. Two values are equal if they have the same bits.
 #[derive(Debug, Clone, Copy)]
@@ -62,6 +65,11 @@ impl ConfigResource {
     pub(crate) fn of(record: &ConfigRecord<'_>) -> ConfigResource {
         ConfigResource { resource_type: record.resource_type, name: record.resource_name.into() }
     }
+
+    /// True if the record is about this resource.
+    pub(crate) fn is_of(&self, record: &ConfigRecord<'_>) -> bool {
+        (self.resource_type, &*self.name) == (record.resource_type, record.resource_name)
+    }
 }
 
 impl ConfigValue {
@@ -86,13 +94,19 @@ impl fmt::Debug for ConfigValue {
 impl QuotaEntity {
     /// The entity with these [parts](QuotaEntity::parts), in any order. Of two with one type, the last counts.
     pub fn new<'a>(parts: impl IntoIterator<Item = (&'a str, Option<&'a str>)>) -> QuotaEntity {
-        let parts = BTreeMap::from_iter(parts).into_iter();
-        QuotaEntity(parts.map(|(kind, name)| (kind.into(), name.map(String::from))).collect())
+        let mut parts = Vec::from_iter(parts);
+        sort_and_keep_last(&mut parts);
+
+        let own = |kind: &str| {
+            let known = ["user", "client-id", "ip"].into_iter().find(|known| *known == kind);
+            known.map_or_else(|| kind.to_owned().into(), Cow::Borrowed)
+        };
+        QuotaEntity(parts.into_iter().map(|(kind, name)| (own(kind), name.map(Box::from))).collect())
     }
 
     /// Type (`user`, `client-id`, `ip`) and name of each part, sorted by type. No name means the default of the type.
     pub fn parts(&self) -> impl Iterator<Item = (&str, Option<&str>)> {
-        self.0.iter().map(|(kind, name)| (kind.as_str(), name.as_deref()))
+        self.0.iter().map(|(kind, name)| (&**kind, name.as_deref()))
     }
 
     pub(crate) fn of(record: &ClientQuotaRecord<'_>) -> QuotaEntity {

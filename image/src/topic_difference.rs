@@ -10,7 +10,6 @@ use crate::partition::Partition;
 use crate::stored_page::StoredPage;
 use crate::topics::Topic;
 use crate::tree_difference::differences;
-use std::sync::Arc;
 
 /// The partitions in which two versions of a topic differ. It is small, because one is made and moved for each topic.
 pub(crate) struct DifferentPartitions<'a> {
@@ -26,9 +25,7 @@ type LaterPages<'a> = Group<'a, (i32, Change<Page<'a>>)>;
 impl<'a> Change<&'a Topic> {
     /// True if both images have the topic under one name.
     pub(crate) fn keeps_name(self) -> bool {
-        let names =
-            self.before.zip(self.after).map(|(before, after)| (before.shared_name(), after.shared_name()));
-        names.is_some_and(|(before, after)| Arc::ptr_eq(before, after) || before == after)
+        self.before.zip(self.after).is_some_and(|(before, after)| before.name_bytes() == after.name_bytes())
     }
 
     /// The pages that may differ, with their numbers.

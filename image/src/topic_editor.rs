@@ -3,6 +3,7 @@
 //! The page of the last PartitionRecord and new topics stay in the editor. `flush` must come before any other use of the topics.
 
 use crate::error::Conflict;
+use crate::hash_index::{Entry, hash_of};
 use crate::new_topics::{NewTopic, NewTopics};
 use crate::page::{Page, SLOTS};
 use crate::page_editor::PageEditor;
@@ -45,18 +46,20 @@ impl TopicChanges<'_> {
 impl TopicEditor {
     pub(crate) fn create(&mut self, topics: &mut Topics, id: Uuid, name: &str) -> Result<(), Conflict> {
         let table = topics.table.get_or_insert_default();
-        let topic = NewTopic::of(Topic::new(id, name, editor_for(&mut self.page, Some(table))));
+        let topic = NewTopic::of(Topic::new(id, name, editor_for(&mut self.page, Some(table)).empty_page()));
         self.check_new(topics, &topic).map(|()| self.new.push(topic))
     }
 
-    /// Must come before a topic is added to `new`.
+    /// Must come before a topic is added to `new`, unless `unchecked_topics.rs` checks all of them.
     pub(crate) fn check_new(&mut self, topics: &mut Topics, topic: &NewTopic) -> Result<(), Conflict> {
         self.close_page(topics);
         if !self.new.claim(topic) {
             self.new.move_to(topics);
             self.new.claim(topic);
         }
-        if let Some(topic) = topics.by_id(topic.id).or_else(|| topics.by_name(&topic.name)) {
+        if let Some(topic) =
+            topics.by_id(topic.id).or_else(|| topics.by_hash(topic.name_hash, || topic.topic.name_bytes()))
+        {
             return Err(Conflict::TopicExists { name: topic.name().into(), id: topic.id() });
         }
         Ok(())
@@ -65,8 +68,7 @@ impl TopicEditor {
     pub(crate) fn remove(&mut self, topics: &mut Topics, id: Uuid) -> Result<Topic, Conflict> {
         self.flush(topics);
         let topic = topics.by_id.remove(id).ok_or(Conflict::UnknownTopic(id))?;
-        let id_of_name = topics.ids.remove(topic.shared_name());
-        assert_eq!(id_of_name, Some(id));
+        topics.ids.remove(Entry::new(hash_of(topic.name_bytes()), id));
         topics.partition_count -= topic.partition_count();
         Ok(topic)
     }
@@ -161,7 +163,7 @@ impl TopicEditor {
         Ok(())
     }
 
-    fn close_page(&mut self, topics: &mut Topics) {
+    pub(crate) fn close_page(&mut self, topics: &mut Topics) {
         let Some((id, number)) = self.open.take() else { return };
         if let Some(page) = self.page.as_mut().and_then(PageEditor::finish) {
             put(&mut self.new, topics, id, number, page);

@@ -3,7 +3,9 @@
 //! Invariant: `by_id` and `ids` contain the same topics.
 
 use crate::error::Conflict;
+use crate::hash_index::{HashIndex, hash_of};
 use crate::map::Change;
+use crate::name_order::name_order;
 use crate::page::{Page, PageIter, SLOTS};
 use crate::page_editor::PageEditor;
 use crate::partition::Partition;
@@ -20,7 +22,8 @@ use std::sync::Arc;
 #[derive(Clone, Default)]
 pub struct Topics {
     pub(crate) by_id: Trie<Topic>,
-    pub(crate) ids: Tree<Arc<str>, Uuid>,
+    /// By the hashes of the names.
+    pub(crate) ids: HashIndex,
     pub(crate) partition_count: usize,
     /// The table of all pages. An image that never had a topic needs none.
     pub(crate) table: Option<Arc<ReplicaTable>>,
@@ -33,11 +36,10 @@ pub struct Topic {
     first: StoredPage<TopicHeader>,
 }
 
-/// All of a topic except its first page.
+/// All of a topic except its name and its first page.
 #[derive(Clone, PartialEq, Eq)]
 struct TopicHeader {
     id: Uuid,
-    name: Arc<str>,
     /// By their numbers.
     later: Tree<i32, StoredPage>,
 }
@@ -56,7 +58,7 @@ impl Topics {
 
     /// The topic with this name.
     pub fn by_name(&self, name: &str) -> Option<&Topic> {
-        self.by_id(*self.ids.get(name)?)
+        self.by_name_bytes(name.as_bytes())
     }
 
     /// The topics in the order of their ids.
@@ -64,9 +66,22 @@ impl Topics {
         self.by_id.iter()
     }
 
-    /// The topics in the order of their names.
+    /// The topics in the order of their names. Each call sorts them, so prefer [`iter`](Topics::iter) if any order will do.
     pub fn iter_by_name(&self) -> impl Iterator<Item = &Topic> {
-        self.ids.iter().map(|(_, id)| self.by_id(*id).expect("both maps have the same topics"))
+        let topics = Vec::from_iter(self.iter());
+        let order = name_order(topics.len(), |index| topics[index].name_bytes());
+        order.into_iter().map(move |index| topics[index])
+    }
+
+    #[inline]
+    pub(crate) fn by_name_bytes(&self, name: &[u8]) -> Option<&Topic> {
+        if self.is_empty() { None } else { self.by_hash(hash_of(name), || name) }
+    }
+
+    /// The topic with a name whose hash is known. The name is read only if a topic may have it.
+    #[inline]
+    pub(crate) fn by_hash<'a>(&self, hash: u64, name: impl Fn() -> &'a [u8]) -> Option<&Topic> {
+        self.ids.find(hash, |id| self.by_id(id).filter(|topic| topic.name_bytes() == name()))
     }
 
     /// Reads what changes in place of one window of partitions will need, as [`prefetch`](crate::prefetch) does.
@@ -82,11 +97,10 @@ impl Topics {
         touch_all(entries.into_iter().flatten(), touch_bytes);
     }
 
-    /// Reads what copies of one window of topics will need. A copy also counts a reference to the name.
+    /// Reads what copies of one window of topics will need.
     pub(crate) fn touch_for_copies(&self, ids: impl Iterator<Item = Uuid>) {
         let topics = self.by_id.search_window(ids);
         touch_all(topics.into_iter().flatten(), Topic::touch_whole);
-        touch_all(topics.into_iter().flatten(), |topic| Arc::strong_count(topic.shared_name()));
     }
 
     /// The topics that `after` does not share with these, in the order of their ids. Some may be equal in both.
@@ -119,7 +133,7 @@ impl Topic {
 
     /// The name.
     pub fn name(&self) -> &str {
-        self.shared_name()
+        str::from_utf8(self.name_bytes()).expect("`new` got a text")
     }
 
     /// The partition with this number.
@@ -144,15 +158,13 @@ impl Topic {
 }
 
 impl Topic {
-    /// A topic without partitions.
-    pub(crate) fn new(id: Uuid, name: &str, editor: &PageEditor) -> Topic {
-        let header = TopicHeader { id, name: name.into(), later: Tree::default() };
-        Topic { first: StoredPage::new(editor.empty_page(), header) }
+    pub(crate) fn new(id: Uuid, name: &str, first: Page<'_>) -> Topic {
+        Topic { first: StoredPage::new(first, name.as_bytes(), TopicHeader { id, later: Tree::default() }) }
     }
 
     #[inline(always)]
-    pub(crate) fn shared_name(&self) -> &Arc<str> {
-        &self.first.extra().name
+    pub(crate) fn name_bytes(&self) -> &[u8] {
+        self.first.name()
     }
 
     #[inline(always)]
@@ -200,7 +212,7 @@ impl Topic {
         if number == 0 {
             self.first.replace(page);
         } else {
-            self.first.extra_mut().later.insert(number, StoredPage::new(page, ()));
+            self.first.extra_mut().later.insert(number, StoredPage::new(page, &[], ()));
         }
         added
     }
@@ -283,7 +295,7 @@ impl<'a> Iterator for Partitions<'a> {
 
 impl PartialEq for Topics {
     fn eq(&self, other: &Topics) -> bool {
-        self.partition_count == other.partition_count && self.by_id == other.by_id && self.ids == other.ids
+        self.partition_count == other.partition_count && self.by_id == other.by_id
     }
 }
 

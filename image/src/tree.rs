@@ -5,6 +5,7 @@
 //! - The key of a child is at most its lowest key, and above all keys of the children before it. A search ignores the key of the first
 //!   child, which is that of the branch itself; in the first branch of a level, it has no meaning.
 
+use crate::prefetch::touch_all;
 use std::borrow::Borrow;
 use std::slice;
 use std::sync::Arc;
@@ -34,6 +35,20 @@ pub(crate) struct Iter<'a, K, V> {
     branches: Vec<slice::Iter<'a, Child<K, V>>>,
 }
 
+/// A value of a tree. It is usually a counted reference.
+pub(crate) trait Value: Clone {
+    /// For [`prefetch`](crate::prefetch): what a clone will change.
+    fn touch_count(&self) -> usize {
+        0
+    }
+}
+
+impl<T> Value for Arc<T> {
+    fn touch_count(&self) -> usize {
+        Arc::strong_count(self)
+    }
+}
+
 impl<K, V> Tree<K, V> {
     pub(crate) fn len(&self) -> usize {
         self.0.as_ref().map_or(0, |root| root.len())
@@ -61,12 +76,12 @@ impl<K, V> Tree<K, V> {
     }
 }
 
-impl<K: Ord + Clone, V: Clone> Tree<K, V> {
+impl<K: Ord + Clone, V: Value> Tree<K, V> {
     /// Copies the path to the key, also if there is no such entry.
     pub(crate) fn get_mut(&mut self, key: &K) -> Option<&mut V> {
         let mut node = self.0.as_mut()?;
         loop {
-            match Arc::make_mut(node) {
+            match own(node) {
                 Node::Leaf(entries) => return search(entries, key).ok().map(|index| &mut entries[index].1),
                 Node::Branch { children, .. } => {
                     let index = child_for(children, key);
@@ -79,7 +94,7 @@ impl<K: Ord + Clone, V: Clone> Tree<K, V> {
     /// Adds or replaces an entry. Returns the value that it had.
     pub(crate) fn insert(&mut self, key: K, value: V) -> Option<V> {
         let root = self.0.get_or_insert_with(|| Arc::new(Node::Leaf(Vec::new())));
-        let node = Arc::make_mut(root);
+        let node = own(root);
         let old = node.insert(key, value);
         if let Some(second) = node.split() {
             let first = (node.first_key().clone(), Arc::clone(root));
@@ -90,7 +105,7 @@ impl<K: Ord + Clone, V: Clone> Tree<K, V> {
 
     pub(crate) fn remove(&mut self, key: &K) -> Option<V> {
         self.get(key)?;
-        let root = Arc::make_mut(self.0.as_mut()?);
+        let root = own(self.0.as_mut()?);
         let value = root.remove(key);
         match root {
             Node::Leaf(entries) if entries.is_empty() => self.0 = None,
@@ -102,18 +117,22 @@ impl<K: Ord + Clone, V: Clone> Tree<K, V> {
         value
     }
 
-    /// Adds or replaces `count` entries whose keys ascend. An empty tree is built from them without a comparison, and with full nodes.
-    pub(crate) fn insert_sorted(&mut self, count: usize, entries: impl Iterator<Item = (K, V)>) {
-        if self.0.is_some() {
-            return entries.for_each(|(key, value)| drop(self.insert(key, value)));
+    /// The tree of entries whose keys ascend. It is built without a comparison, and with full nodes.
+    pub(crate) fn of_sorted(entries: impl Iterator<Item = (K, V)>) -> Tree<K, V> {
+        // Most sets of configs are small.
+        if let (1.., Some(..=WIDTH)) = entries.size_hint() {
+            let mut leaf = Vec::with_capacity(entries.size_hint().0);
+            leaf.extend(entries);
+            return Tree(Some(Arc::new(Node::Leaf(leaf))));
         }
-        let mut level = nodes_of(count, entries, Node::Leaf);
+
+        let mut level = nodes_of(entries, Node::Leaf);
         while level.len() > 1 {
-            level = nodes_of(level.len(), level.into_iter(), Node::branch);
+            level = nodes_of(level.into_iter(), Node::branch);
         }
-        self.0 = level.pop().map(|(_, root)| root);
-        assert_eq!(self.len(), count, "the number of entries was known");
-        debug_assert!(self.iter().is_sorted_by(|(one, _), (next, _)| one < next));
+        let tree = Tree(level.pop().map(|(_, root)| root));
+        debug_assert!(tree.iter().is_sorted_by(|(one, _), (next, _)| one < next));
+        tree
     }
 }
 
@@ -144,7 +163,7 @@ impl<K, V> Node<K, V> {
     }
 }
 
-impl<K: Ord + Clone, V: Clone> Node<K, V> {
+impl<K: Ord + Clone, V: Value> Node<K, V> {
     /// Returns the value that the key had. The node may be too wide afterwards.
     fn insert(&mut self, key: K, value: V) -> Option<V> {
         match self {
@@ -158,7 +177,7 @@ impl<K: Ord + Clone, V: Clone> Node<K, V> {
             },
             Node::Branch { len, children } => {
                 let index = child_for(children, &key);
-                let child = Arc::make_mut(&mut children[index].1);
+                let child = own(&mut children[index].1);
                 let old = child.insert(key, value);
                 if let Some(next) = child.split() {
                     children.insert(index + 1, next);
@@ -175,12 +194,12 @@ impl<K: Ord + Clone, V: Clone> Node<K, V> {
             Node::Leaf(entries) => Some(entries.remove(search(entries, key).ok()?).1),
             Node::Branch { len, children } => {
                 let index = child_for(children, key);
-                let value = Arc::make_mut(&mut children[index].1).remove(key)?;
+                let value = own(&mut children[index].1).remove(key)?;
                 *len -= 1;
                 if children[index].1.width() < WIDTH_MIN {
                     let second = index.max(1);
                     let (_, next) = children.remove(second);
-                    let first = Arc::make_mut(&mut children[second - 1].1);
+                    let first = own(&mut children[second - 1].1);
                     first.append(Arc::unwrap_or_clone(next));
                     if let Some(next) = first.split() {
                         children.insert(second, next);
@@ -279,19 +298,34 @@ fn partition_point<K, V>(entries: &[(K, V)], is_before: impl Fn(&K) -> bool) -> 
     }
 }
 
-/// As few nodes as possible, all of about the same width.
+/// Full nodes, except for the last two.
 fn nodes_of<K: Clone, V, T>(
-    mut count: usize,
-    mut items: impl Iterator<Item = T>,
+    items: impl Iterator<Item = T>,
     node_of: impl Fn(Vec<T>) -> Node<K, V>,
 ) -> Vec<Child<K, V>> {
-    let nodes = (1..=count.div_ceil(WIDTH)).rev().map(|nodes_left| {
-        let width = count / nodes_left;
-        count -= width;
-        let mut part = Vec::with_capacity(width);
-        part.extend(items.by_ref().take(width));
-        let node = node_of(part);
-        (node.first_key().clone(), Arc::new(node))
-    });
-    nodes.collect()
+    let (mut items, mut parts) = (items.peekable(), Vec::new());
+    while items.peek().is_some() {
+        let mut part = Vec::with_capacity(WIDTH);
+        part.extend(items.by_ref().take(WIDTH));
+        parts.push(part);
+    }
+    if let [.., full, last] = &mut parts[..]
+        && last.len() < WIDTH_MIN
+    {
+        last.splice(..0, full.drain(WIDTH / 2..));
+    }
+    parts.into_iter().map(node_of).map(|node| (node.first_key().clone(), Arc::new(node))).collect()
+}
+
+/// Copies the node if another tree has it, too.
+#[inline(always)]
+fn own<K: Clone, V: Value>(node: &mut Arc<Node<K, V>>) -> &mut Node<K, V> {
+    if Arc::strong_count(node) > 1 {
+        // Each clone increments a count, and would wait for one after the other.
+        match &**node {
+            Node::Leaf(entries) => touch_all(entries, |(_, value)| value.touch_count()),
+            Node::Branch { children, .. } => touch_all(children, |(_, child)| child.touch_count()),
+        }
+    }
+    Arc::make_mut(node)
 }

@@ -1,11 +1,13 @@
 //! The tree and the order of names against the collections of std.
 
 use crate::name_order::name_order;
-use crate::tree::{Node, Tree, WIDTH, WIDTH_MIN};
+use crate::tree::{Node, Tree, Value, WIDTH, WIDTH_MIN};
 use crate::tree_difference::differences;
 use fastrand::Rng;
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
+
+impl Value for u8 {}
 
 /// Returns the depth.
 fn check(node: &Node<u16, u8>, is_root: bool, is_first: bool) -> usize {
@@ -29,8 +31,7 @@ fn random_changes_have_the_results_of_a_plain_map_and_leave_earlier_trees_alone(
         let mut rng = Rng::with_seed(seed);
         let keys = [20, 400, 1500][seed as usize % 3];
         let mut plain = BTreeMap::from_iter((0..rng.u16(..keys)).map(|_| (rng.u16(..keys), 0)));
-        let (mut tree, mut earlier) = (Tree::default(), Vec::new());
-        tree.insert_sorted(plain.len(), plain.clone().into_iter());
+        let (mut tree, mut earlier) = (Tree::of_sorted(plain.clone().into_iter()), Vec::new());
         for step in 0..12 * u32::from(keys) {
             // The tree becomes empty in the middle.
             let is_shrinking = (3..9).contains(&(step / u32::from(keys)));
@@ -70,14 +71,14 @@ fn the_difference_after_one_change_compares_few_values() {
     thread_local!(static COMPARED: Cell<usize> = const { Cell::new(0) });
     #[derive(Clone)]
     struct Counted;
+    impl Value for Counted {}
     impl PartialEq for Counted {
         fn eq(&self, _: &Counted) -> bool {
             COMPARED.set(COMPARED.get() + 1);
             true
         }
     }
-    let mut before = Tree::default();
-    before.insert_sorted(WIDTH.pow(4), (0..WIDTH.pow(4)).map(|key| (2 * key + 1, Counted)));
+    let before = Tree::of_sorted((0..WIDTH.pow(4)).map(|key| (2 * key + 1, Counted)));
     for key in [0, 2 * WIDTH, 70_000, usize::MAX] {
         // All nodes are full, so the tree gets another level.
         let mut after = before.clone();

@@ -135,8 +135,9 @@ impl<V: Value> Trie<V> {
             Some(root) => values.into_iter().for_each(|(id, value)| root.insert(id, value)),
             None if values.is_empty() => {}
             None => {
-                let (ids, values): (Vec<_>, Vec<_>) = values.into_iter().unzip();
-                self.root = Some(Node::build(&ids, &mut values.into_iter()));
+                // This uses the memory of the list again.
+                let mut values = Vec::from_iter(values.into_iter().map(|(id, value)| (id, Some(value))));
+                self.root = Some(Node::build(&mut values));
             }
         }
     }
@@ -192,17 +193,18 @@ impl<V: Value> Node<V> {
         usize::from(matches!(self, Node::Value(_)))
     }
 
-    /// The node for these ascending ids, whose values come next.
-    fn build(ids: &[Uuid], values: &mut impl Iterator<Item = V>) -> Node<V> {
-        let &[first, .., last] = ids else { return Node::Value(values.next().expect("each id has a value")) };
+    /// The node for these values, whose ids ascend. It takes each one.
+    fn build(values: &mut [(Uuid, Option<V>)]) -> Node<V> {
+        let &mut [(first, _), .., (last, _)] = values else {
+            return Node::Value(values[0].1.take().expect("each value is taken once"));
+        };
         let place = shared_digits(first, last);
         assert!(place < DIGITS, "two values have the id {first}");
 
-        let used = ids.iter().fold(0, |used, id| used | bit(*id, place));
-        let mut groups = ids.chunk_by(|one, next| bit(*one, place) == bit(*next, place));
+        let used = values.iter().fold(0, |used, (id, _)| used | bit(*id, place));
+        let mut groups = values.chunk_by_mut(|(one, _), (next, _)| bit(*one, place) == bit(*next, place));
         // With a known length, the children need only one allocation.
-        let children =
-            (0..used.count_ones()).map(|_| Node::build(groups.next().expect("each bit has ids"), values));
+        let children = (0..used.count_ones()).map(|_| Node::build(groups.next().expect("each bit has ids")));
         Node::Branch(Branch { place, used, children: children.collect() })
     }
 
@@ -215,6 +217,20 @@ impl<V: Value> Node<V> {
         while node.place() < place {
             let Node::Branch(branch) = node else { unreachable!("a value has all digits") };
             node = branch.child_mut(branch.index_of(id).expect("the nearest id has this digit"));
+        }
+
+        if let Node::Branch(branch) = node
+            && branch.place == place
+            && let Some(old) = Arc::get_mut(&mut branch.children)
+        {
+            // A clone of each child would count a reference in memory that no cache has. So they are exchanged for the new value.
+            let new = Node::Value(value);
+            let (before, after) = old.split_at_mut(rank(branch.used, bit(id, place)));
+            let take = |child| std::mem::replace(child, new.clone());
+            branch.children =
+                before.iter_mut().map(take).chain([new.clone()]).chain(after.iter_mut().map(take)).collect();
+            branch.used |= bit(id, place);
+            return;
         }
 
         let (used, others) = node.as_branch_at(place, || nearest);

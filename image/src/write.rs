@@ -96,7 +96,7 @@ impl Image {
         let if_kept = |kind, group| if target.keeps(kind) { group } else { each([], |(), _, _| {}) };
         let configs = prefetched(self.configs().iter(), |(resource, _)| touch_bytes(&*resource.name));
         let acls = prefetched(self.acls().iter(), |(_, acl)| {
-            touch_bytes(&acl.resource_name) ^ touch_bytes(&acl.host)
+            touch_bytes(&acl.resource_name) ^ touch_bytes(&*acl.host)
         });
         let groups = [
             each([version.0], |level, _, out| records::feature(METADATA_VERSION, level, out)),
@@ -171,7 +171,7 @@ fn each<'a, T>(
 
 /// Each topic, then its partitions.
 fn topics(topics: &Topics, form: PartitionForm) -> Group<'_> {
-    let mut topics = prefetched(topics.iter(), |topic| touch_bytes(topic.name()) ^ topic.touch());
+    let mut topics = prefetched(topics.iter(), |topic| topic.touch());
     let mut open = None::<(Uuid, Partitions<'_>)>;
     Box::new(move |_, out| {
         if let Some((topic_id, partitions)) = &mut open

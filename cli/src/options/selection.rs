@@ -173,7 +173,7 @@ impl<'a> About<'a> {
             About::Principal(name) => {
                 pattern.matches(name) || name.strip_prefix("User:").is_some_and(|name| pattern.matches(name))
             }
-            About::ReachOf(acl) if acl.principal == "User:*" => true,
+            About::ReachOf(acl) if &*acl.principal == "User:*" => true,
             About::Acl(acl) | About::ReachOf(acl) => About::Principal(&acl.principal).has_principal(pattern),
             About::Cluster | About::Topic(_) | About::AnyTopic | About::Group(_) => false,
         }

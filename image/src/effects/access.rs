@@ -115,10 +115,10 @@ impl Acl {
 
     /// True if it allows or denies this request.
     pub fn matches(&self, request: &AccessRequest) -> bool {
-        (self.principal == request.principal || self.principal == ANY_PRINCIPAL)
+        (*self.principal == *request.principal || *self.principal == *ANY_PRINCIPAL)
             && self.has_operation(request.operation)
             && self.has_resource(request.resource_type, &request.resource_name)
-            && (self.host == ANY_NAME
+            && (*self.host == *ANY_NAME
                 || HostRange::of(&self.host).is_some_and(|hosts| hosts.has(request.host)))
     }
 

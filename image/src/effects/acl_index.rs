@@ -37,7 +37,7 @@ impl<'a> AclIndex<'a> {
     pub fn extend(&mut self, acls: impl IntoIterator<Item = &'a Acl>) {
         for acl in acls {
             let scope = Scope::of(acl);
-            for principal in [None, Some(acl.principal.as_str())] {
+            for principal in [None, Some(&*acl.principal)] {
                 self.acls.entry((principal, acl.resource_type, scope.name)).or_default().push(acl);
             }
             self.prefix_lens.extend(scope.is_prefix.then_some(scope.name.len()));
@@ -103,7 +103,7 @@ impl<'a> Scope<'a> {
             resource_type: acl.resource_type,
             name: if has_all { "" } else { &acl.resource_name },
             is_prefix: is_prefix || has_all,
-            principal: Some(acl.principal.as_str()).filter(|principal| *principal != ANY_PRINCIPAL),
+            principal: Some(&*acl.principal).filter(|principal| *principal != ANY_PRINCIPAL),
         }
     }
 

@@ -62,8 +62,11 @@ fn a_snapshot_with_a_conflict_has_no_image() {
     ];
     for (record, conflict) in cases {
         let mut loader = SnapshotLoader::new(100, EPOCH);
-        let error = loader.apply_batch(&Batch::check(&batch(3, &[topic(1), record])).unwrap()).unwrap_err();
+        let applied = loader.apply_batch(&Batch::check(&batch(3, &[topic(1), record])).unwrap());
+        let error = loader.finish().unwrap_err();
         assert_eq!((error.offset, &error.conflict), (4, &conflict));
-        assert_eq!(loader.finish(), Err(error));
+
+        let is_late = matches!(conflict, Conflict::TopicExists { .. });
+        assert_eq!(applied.err(), Some(error).filter(|_| !is_late));
     }
 }

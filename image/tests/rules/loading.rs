@@ -3,9 +3,24 @@
 use crate::support::*;
 use fastrand::Rng;
 use kraftlog_codecs::batch::Batch;
-use kraftlog_image::{Image, Incomplete, ReplayError, SnapshotLoader};
+use kraftlog_codecs::metadata::{AccessControlEntryRecord, ArrayBuf, EntityData};
+use kraftlog_image::internal::equal_acl;
+use kraftlog_image::{Conflict, Image, Incomplete, ReplayError, SnapshotLoader};
 use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
+
+/// Texts that begin with each other, with the lowest and the highest character.
+const TEXTS: [&str; 6] = ["", "\0", "user", "user\0", "user\u{1}", "\u{10ffff}"];
+
+fn quota(rng: &mut Rng, remove: bool) -> Vec<u8> {
+    let part = |_| {
+        let name = Some(TEXTS[rng.usize(..6)]).filter(|_| rng.bool());
+        EntityData { entity_type: TEXTS[rng.usize(..6)], entity_name: name, ..Default::default() }
+    };
+    let parts = [(); 3].map(part);
+    let entity = ArrayBuf::of(parts.into_iter().take(rng.usize(..4))).unwrap();
+    record!(ClientQuotaRecord, entity: entity.array(), key: TEXTS[rng.usize(..2)], value: rng.u8(..2).into(), remove)
+}
 
 /// `odd` of 1,000 records are out of their place, or wrong.
 fn snapshot(rng: &mut Rng, odd: u32) -> Vec<Vec<u8>> {
@@ -17,7 +32,7 @@ fn snapshot(rng: &mut Rng, odd: u32) -> Vec<Vec<u8>> {
         let nodes = Vec::from_iter((0..rng.u8(1..5)).map(|_| rng.i32(0..9)));
         let of =
             |topic, id| placed(topic, id, &nodes, &Vec::from_iter(nodes.iter().map(|node| *node as u64)));
-        let record = match if rng.u32(..1000) < odd { rng.u8(20..33) } else { rng.u8(..20) } {
+        let record = match if rng.u32(..1000) < odd { rng.u8(20..38) } else { rng.u8(..20) } {
             _ if records.is_empty() => topic(0),
             0 => {
                 (topics, next) = (topics + 1, 0);
@@ -25,7 +40,10 @@ fn snapshot(rng: &mut Rng, odd: u32) -> Vec<Vec<u8>> {
             }
             1..4 => config(Some(["x", "y"][rng.usize(..2)])),
             4 => record!(AccessControlEntryRecord, id: id(rng.u64(..9)), resource_name: name),
-            5..20 => {
+            5..9 => quota(rng, false),
+            9 => record!(UserScramCredentialRecord, name, mechanism: resource_type, iterations: rng.i32(..)),
+            10 => record!(DelegationTokenRecord, token_id: name, max_timestamp: rng.i64(..)),
+            11..20 => {
                 next += rng.i32(1..12);
                 of(topics, next)
             }
@@ -42,6 +60,12 @@ fn snapshot(rng: &mut Rng, odd: u32) -> Vec<Vec<u8>> {
                 [record!(BeginTransactionRecord), vec![1, 3, 2], record!(NoOpRecord)][rng.usize(..3)].clone()
             }
             29 => vec![1, 99, 0],
+            30 => quota(rng, true),
+            31 => record!(RemoveUserScramCredentialRecord, name, mechanism: resource_type),
+            32 => record!(RemoveDelegationTokenRecord, token_id: name),
+            33 => [record!(ProducerIdsRecord), version(999)][rng.usize(..2)].clone(),
+            // The only part of this entity has an unknown tag.
+            34 => [&[1, 14, 0, 2, 1, 0, 1, 50, 0, 1][..], &[0; 10]].concat(),
             _ => {
                 // The last byte is the number of tagged fields.
                 let known =
@@ -56,6 +80,14 @@ fn snapshot(rng: &mut Rng, odd: u32) -> Vec<Vec<u8>> {
 
 fn result(loader: SnapshotLoader, threads: usize) -> Result<(Option<Incomplete>, usize, Image), ReplayError> {
     let image = loader.finish_with_threads(NonZeroUsize::new(threads).unwrap())?;
+    assert!(image.topics().iter().all(|topic| image.topics().by_name(topic.name()) == Some(topic)));
+
+    for number in 0..20 {
+        let resource_name = &format!("t{number}");
+        let found = equal_acl(&image, &AccessControlEntryRecord { resource_name, ..Default::default() });
+        let lowest = image.acls().iter().find(|(_, acl)| acl.resource_name == *resource_name);
+        assert_eq!(found, lowest.map(|(id, _)| *id));
+    }
     Ok((image.incomplete(), image.topics().partition_count(), image))
 }
 
@@ -75,11 +107,12 @@ fn batches_that_are_packed_in_any_order_give_the_image_or_the_error_of_single_re
             records.chunks(size).enumerate().map(|(index, part)| batch((index * size) as i64, part));
         let pack = |bytes: Vec<u8>| packers[rng.usize(..3)].pack(&Batch::check(&bytes).unwrap());
         let packed = Vec::from_iter(batches.rev().map(pack));
-        assert_eq!(
-            packed.into_iter().rev().try_for_each(|batch| loader.apply_packed(batch)),
-            first_error,
-            "seed {seed}"
-        );
+        let applied = packed.into_iter().rev().try_for_each(|batch| loader.apply_packed(batch));
+
+        // Only a topic that exists may be left to the end.
+        let is_late =
+            matches!(&first_error, Err(error) if matches!(error.conflict, Conflict::TopicExists { .. }));
+        assert!(applied == first_error || (is_late && applied.is_ok()), "seed {seed}: {applied:?}");
         assert_eq!(result(loader, 2), expected, "seed {seed}");
         seen.insert(match expected {
             Ok((incomplete, ..)) => format!("{}", incomplete.is_some()),

@@ -4,6 +4,7 @@ use crate::support::*;
 use allocation_counter::measure;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::metadata::{ArrayBuf, EntityData};
+use kraftlog_image::internal::Editor;
 use kraftlog_image::{Image, Replayer, SnapshotLoader};
 
 fn with_partitions(topics: u64, partitions: i32) -> Image {
@@ -71,16 +72,13 @@ fn reading_partitions_allocates_nothing() {
 }
 
 #[test]
-fn resources_share_their_names_with_topics_and_equal_configs_with_each_other() {
+fn resources_share_equal_configs_with_each_other() {
     let config = |number, name, value| record!(ConfigRecord, resource_type: 2, resource_name: &format!("t{number}"), name, value: Some(value));
     let configs = [config(1, "a", "x"), config(2, "a", "x"), config(3, "a", "x"), config(3, "b", "y")];
     let mut loader = SnapshotLoader::new(100, EPOCH);
-    loader
-        .apply_batch(&Batch::check(&batch(0, &[&[topic(2), topic(1)], &configs[..]].concat())).unwrap())
-        .unwrap();
+    loader.apply_batch(&Batch::check(&batch(0, &configs)).unwrap()).unwrap();
     let image = loader.finish().unwrap();
     let [first, second, third] = Vec::from_iter(image.configs().iter())[..] else { panic!("{image:?}") };
-    assert!(std::ptr::eq(&*second.0.name, image.topics().by_id(id(2)).unwrap().name()));
     assert!(std::ptr::eq(first.1, second.1));
     assert!(std::ptr::eq(first.1.get("a").unwrap(), third.1.get("a").unwrap()));
 }
@@ -128,6 +126,26 @@ fn snapshot_records_of_every_kind_need_no_allocation_each() {
 }
 
 #[test]
+fn a_new_topic_copies_nothing_that_only_the_editor_has() {
+    let mut editor = Editor::new(with_partitions(5000, 1));
+    let mut create = |number| {
+        let records = [topic(number), partition(number, 0)];
+        measure(|| editor.apply(records.iter().map(Vec::as_slice), |_, _| Ok(())).unwrap()).count_total
+    };
+    // Some of them split a bucket of names.
+    let fewest = (5000..5020).map(&mut create).min().unwrap();
+    assert!(fewest <= 7, "{fewest}");
+}
+
+#[test]
+fn one_more_of_many_equal_acls_does_not_copy_the_others() {
+    let acl = |number| record!(AccessControlEntryRecord, id: id(number));
+    let mut replayer = Replayer::new(loaded((0..20_000).map(acl)));
+    let bytes = measure(|| apply(&mut replayer, &[acl(20_000)]).unwrap()).bytes_total;
+    assert!(bytes < 32 << 10, "{bytes}");
+}
+
+#[test]
 fn staged_changes_of_one_page_copy_it_once() {
     let before = with_partitions(1, 64);
     let mut replayer = Replayer::new(before.clone());
@@ -144,8 +162,10 @@ fn staged_changes_of_one_page_copy_it_once() {
 #[test]
 fn a_packer_does_not_remember_all_configs() {
     let config = |number: u32| record!(ConfigRecord, resource_name: &number.to_string(), value: Some(&number.to_string()));
-    let (bytes, mut packer) =
-        (batch(0, &Vec::from_iter((0..20_000).map(config))), SnapshotLoader::new(1, 1).packer());
-    let kept = measure(|| drop(packer.pack(&Batch::check(&bytes).unwrap()))).bytes_current;
+    let records = Vec::from_iter((0..20_000).map(config));
+    let (batches, mut packer) =
+        (Vec::from_iter(records.chunks(1000).map(|part| batch(0, part))), SnapshotLoader::new(1, 1).packer());
+    let pack = |bytes: &Vec<u8>| drop(packer.pack(&Batch::check(bytes).unwrap()));
+    let kept = measure(|| batches.iter().for_each(pack)).bytes_current;
     assert!(kept < 1 << 20, "{kept}");
 }

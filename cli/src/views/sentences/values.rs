@@ -182,7 +182,7 @@ pub(crate) fn acl(acl: &Acl) -> String {
         .map(|word| lower_case(&word));
     let prefix = if acl.pattern_type == Acl::PREFIXED { " with the prefix" } else { "" };
     let name = Name(&acl.resource_name);
-    let host = if acl.host == "*" { String::new() } else { format!(" from {}", Name(&acl.host)) };
+    let host = if &*acl.host == "*" { String::new() } else { format!(" from {}", Name(&acl.host)) };
     format!(
         "{permission} {} {} on {resource}{prefix} {name}{host}",
         Name(&acl.principal),

@@ -159,8 +159,8 @@ impl TopicAcl {
         TopicAcl {
             name: acl.resource_name.clone(),
             is_prefix: acl.pattern_type == Acl::PREFIXED,
-            principal: acl.principal.clone(),
-            host: acl.host.clone(),
+            principal: acl.principal.to_string(),
+            host: acl.host.to_string(),
             operation: OPERATIONS[usize::try_from(acl.operation).unwrap()].to_owned(),
             permission: PERMISSIONS[usize::try_from(acl.permission_type).unwrap()].to_owned(),
         }
