@@ -1,21 +1,25 @@
 //! Writes, verifies, and loads a snapshot, and compares this with bare writes and reads of the same size. Loads, writes, and
-//! changes a metadata image. Restarts a `Member` from its snapshot.
+//! changes a metadata image, also one with many entries of one kind. Restarts a `Member` from its snapshot.
 
 use criterion::{BatchSize, Criterion, SamplingMode, Throughput, criterion_group, criterion_main};
+use kraftlog_benches::crowd::{self, Crowd};
 use kraftlog_benches::input::{self, Records};
 use kraftlog_benches::place;
 use kraftlog_benches::quorum::{Restart, Way};
 use kraftlog_benches::subject::{self, BACKENDS, Subject, refusal};
 use kraftlog_benches::{bare, cluster};
+use kraftlog_codecs::metadata::*;
 use kraftlog_io::BackendChoice;
 use std::cell::LazyCell;
 use std::num::NonZeroUsize;
+use std::path::PathBuf;
 use std::time::Duration;
 
 /// A quarter of `KRAFTLOG_BENCH_CHECKPOINT_MIB`, because criterion has more repetitions than `ratios`.
 const PART: u64 = 4;
 const IMAGE_PARTITIONS: i32 = 250_000;
 const LOG_CHANGES: usize = 25_000;
+const KIND_ENTRIES: i32 = 100_000;
 
 fn checkpoint(criterion: &mut Criterion) {
     let dir = place::fresh(env!("CARGO_TARGET_TMPDIR"));
@@ -92,6 +96,55 @@ fn image(criterion: &mut Criterion) {
     group.finish();
 }
 
+/// Images with many entries of one kind, whose keys are not sorted.
+fn kinds(criterion: &mut Criterion) {
+    let dir = place::fresh(env!("CARGO_TARGET_TMPDIR"));
+    let mut group = criterion.benchmark_group("kinds");
+    group.sample_size(10).warm_up_time(Duration::from_millis(200)).measurement_time(Duration::from_secs(1));
+
+    let checkpoint_of = |name: &str, api_key| {
+        let log = Subject::create(dir.path(), name, BackendChoice::Portable);
+        log.append_durably(input::batch_of(512));
+        let checkpoint = log.write_checkpoint(&crowd::entries(api_key, 0..KIND_ENTRIES));
+        log.close();
+        checkpoint.path
+    };
+    for (name, api_key) in [
+        ("topics", TopicRecord::API_KEY),
+        ("configs", ConfigRecord::API_KEY),
+        ("quotas", ClientQuotaRecord::API_KEY),
+        ("acls", AccessControlEntryRecord::API_KEY),
+        ("users", UserScramCredentialRecord::API_KEY),
+        ("tokens", DelegationTokenRecord::API_KEY),
+    ] {
+        let path = LazyCell::new(|| checkpoint_of(name, api_key));
+        group.bench_function(format!("load/{name}"), |bencher| {
+            let load = |path: &PathBuf| subject::load_image(path, subject::processors());
+            bencher.iter_batched(|| &*path, load, BatchSize::PerIteration);
+        });
+    }
+
+    let image = LazyCell::new(|| {
+        subject::load_image(&checkpoint_of("names", TopicRecord::API_KEY), NonZeroUsize::MIN)
+    });
+    group.bench_function("topic by name", |bencher| {
+        let (topics, names) = (image.topics(), Vec::from_iter((0..KIND_ENTRIES).map(crowd::name_of)));
+        let mut names = names.iter().cycle();
+        bencher.iter(|| names.next().and_then(|name| topics.by_name(name)).expect("the topic exists"));
+    });
+
+    let mut crowd = None;
+    group.bench_function("take the lead", |bencher| {
+        let crowd = crowd.get_or_insert_with(|| Crowd::new(KIND_ENTRIES));
+        bencher.iter(|| crowd.lead_again());
+    });
+    group.bench_function("new topic", |bencher| {
+        let crowd = crowd.get_or_insert_with(|| Crowd::new(KIND_ENTRIES));
+        bencher.iter(|| crowd.add_entry(TopicRecord::API_KEY));
+    });
+    group.finish();
+}
+
 /// The same cluster as in [`image`].
 fn restart(criterion: &mut Criterion) {
     let base = place::fresh(env!("CARGO_TARGET_TMPDIR"));
@@ -115,5 +168,5 @@ fn restart(criterion: &mut Criterion) {
     group.finish();
 }
 
-criterion_group!(benches, checkpoint, image, restart);
+criterion_group!(benches, checkpoint, image, kinds, restart);
 criterion_main!(benches);

@@ -8,6 +8,7 @@ use crate::one_thread::OnlyVoter;
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::metadata::*;
 use kraftlog_codecs::uuid::Uuid;
+use std::ops::Range;
 
 /// Beside 100,000 entries, a record may cost this many times as much as beside 1,000.
 pub const FACTOR_MAX: u64 = 4;
@@ -48,6 +49,28 @@ impl Crowd {
         self.voter.commit_and_load([[record]]);
         record.type_name().expect("a known type")
     }
+
+    /// Commits the next entry of one kind, and waits until the loader has it.
+    pub fn add_entry(&mut self, api_key: i16) {
+        self.next += 1;
+        entries(api_key, self.next - 1..self.next).iter().for_each(|value| _ = self.commit_and_load(value));
+    }
+
+    /// As [`OnlyVoter::lead_again`].
+    pub fn lead_again(&mut self) {
+        self.voter.lead_again();
+    }
+}
+
+/// The records of one type that create the entries with these numbers.
+pub fn entries(api_key: i16, numbers: Range<i32>) -> Records {
+    let (mut all, mut records) = (Records::default(), Records::default());
+    numbers.for_each(|number| create(number, &mut all));
+    all.iter()
+        .map(decode)
+        .filter(|record| record.api_key() == api_key)
+        .for_each(|record| add(&mut records, record));
+    records
 }
 
 /// The types of [`Crowd::next_records`], in their order.
@@ -156,6 +179,7 @@ fn id_of(number: i32) -> Uuid {
     Uuid::from_halves(fastrand::Rng::with_seed(number as u64).u64(1..), number as u64)
 }
 
-fn name_of(number: i32) -> String {
+/// The name of the topic, the user, and the token with this number.
+pub fn name_of(number: i32) -> String {
     format!("name-{number}")
 }

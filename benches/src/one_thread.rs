@@ -77,6 +77,13 @@ impl OnlyVoter {
         });
     }
 
+    /// Resigns, and becomes the active leader of the next epoch.
+    pub fn lead_again(&mut self) {
+        drop(self.leadership.resign());
+        self.leadership = self.machine.block_on(self.member.lead_alone()).expect("the only voter leads");
+        self.machine.block_on(self.leadership.activate()).expect("the leader becomes active");
+    }
+
     /// The loop of a broker, after its first image.
     pub fn reader(&self) -> Reader {
         self.machine.block_on(Reader::start(&self.member))
