@@ -61,6 +61,7 @@ pub fn behaviours() -> &'static [Behaviour] {
         a_file_is_opened_only_in_the_requested_way,
         a_read_appends_the_written_bytes_to_the_buffer,
         a_read_ends_at_the_end_of_the_file,
+        a_cached_read_appends_the_first_of_the_wanted_bytes_or_none,
         a_write_after_the_end_leaves_zeros_in_the_gap,
         a_write_takes_many_buffers_and_empty_ones,
         a_large_append_is_complete_at_any_position,
@@ -172,6 +173,18 @@ async fn a_read_appends_the_written_bytes_to_the_buffer(disk: &dyn Disk, dir: &P
     assert_eq!(read, "held, second");
     file.write_at(9, vec![Bytes::from_static(b"SECOND")]).await.must("write over it");
     assert_eq!(all(&*file).await, b"\0\0\0first SECOND third");
+    Outcome::Held
+}
+
+async fn a_cached_read_appends_the_first_of_the_wanted_bytes_or_none(disk: &dyn Disk, dir: &Path) -> Outcome {
+    let file = put(disk, &dir.join("file"), b"abcdef").await;
+    for (position, len, wanted) in [(1, 3, &b"bcd"[..]), (4, 10, b"ef"), (7, 1, b""), (u64::MAX, 1, b"")] {
+        let mut buf = BytesMut::from(&b"x"[..]);
+        let count = file.read_cached(position, len, &mut buf);
+
+        assert!(count <= wanted.len(), "{count} bytes at {position}");
+        assert_eq!(buf, [b"x", &wanted[..count]].concat());
+    }
     Outcome::Held
 }
 

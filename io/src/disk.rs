@@ -190,6 +190,22 @@ pub trait File: Send + Sync {
     /// from a file.
     fn read_at<'a>(&'a self, position: u64, len: usize, buf: BytesMut) -> BoxFuture<'a, Result<BytesMut>>;
 
+    /// As [`read_at`](File::read_at), but only takes bytes from the page cache, and so any thread or task may call it. Returns how many
+    /// it has appended to `buf`. Fewer than `len` say nothing about the file: only `read_at` tells its end, or an error.
+    ///
+    /// The default reads nothing. A file that wraps another one should pass the call on, unless it changes what is read.
+    fn read_cached(&self, _position: u64, _len: usize, _buf: &mut BytesMut) -> usize {
+        0
+    }
+
+    /// Asks whether the caller may keep this file open for [`read_cached`](File::read_cached), in addition to the few files that it needs.
+    /// True if the file has such reads, and the process can spare a handle. The file counts against that limit until it is dropped.
+    ///
+    /// The default says false. A file that passes `read_cached` on should pass this on, too.
+    fn may_stay_open(&self) -> bool {
+        false
+    }
+
     /// The next range at or after `position` that can contain bytes other than zero; `None` if there is none. It leaves out
     /// the holes of a sparse file, if the back end knows them.
     fn next_data<'a>(&'a self, position: u64) -> BoxFuture<'a, Result<Option<Range<u64>>>> {

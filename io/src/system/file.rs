@@ -1,5 +1,6 @@
 //! An open file of a real disk.
 
+use super::cached_reads::CachedReads;
 use super::handle::Handle;
 use super::prepared::PreparedSpace;
 use super::route::{Kind, blocking};
@@ -18,11 +19,12 @@ const ONE_STEP_BYTES_MAX: usize = 512 * 1024;
 pub(super) struct SystemFile {
     handle: Handle,
     prepared: PreparedSpace,
+    cached_reads: CachedReads,
 }
 
 impl SystemFile {
     pub(super) fn new(handle: Handle) -> SystemFile {
-        SystemFile { handle, prepared: PreparedSpace::default() }
+        SystemFile { handle, prepared: PreparedSpace::default(), cached_reads: CachedReads::default() }
     }
 }
 
@@ -53,6 +55,14 @@ impl File for SystemFile {
             self.handle.read(position, len, &mut buf).await?;
             Ok(buf)
         })
+    }
+
+    fn read_cached(&self, position: u64, len: usize, buf: &mut BytesMut) -> usize {
+        self.cached_reads.read(self.handle.fd(), position, len, buf)
+    }
+
+    fn may_stay_open(&self) -> bool {
+        self.cached_reads.may_stay_open(self.handle.fd())
     }
 
     fn next_data<'a>(&'a self, position: u64) -> BoxFuture<'a, Result<Option<Range<u64>>>> {

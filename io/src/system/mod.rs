@@ -4,6 +4,7 @@
 //! A plain call does all of its work at the first poll, on the thread that polls. There is no thread pool. Each one is inside
 //! `route::blocking`, which keeps it out of the caller's executor.
 
+mod cached_reads;
 mod file;
 mod handle;
 mod kept_dirs;

@@ -12,7 +12,7 @@ use std::io::{self, IoSlice};
 use std::ops::Range;
 use std::path::Path;
 
-pub(super) use platform::{allocate, read_cached, sync_range};
+pub(super) use platform::{allocate, keep_access_time, read_cached, sync_range};
 
 pub(super) fn open(path: &Path, flags: OFlags, mode: u32) -> io::Result<File> {
     Ok(retry_on_intr(|| rustix::fs::open(path, flags, to_mode(mode)))?.into())
@@ -183,6 +183,11 @@ mod platform {
         Ok(rustix::io::pwritev2(fd, slices, position, ReadWriteFlags::DSYNC)?)
     }
 
+    /// Later reads do not store the time of their access. Linux allows this only to the owner of the file.
+    pub(in crate::system) fn keep_access_time(fd: BorrowedFd<'_>) {
+        let _ = rustix::fs::fcntl_setfl(fd, OFlags::NOATIME);
+    }
+
     /// As [`read`], if it need not wait for the disk.
     #[expect(unsafe_code, reason = "the safe form of this call needs a buffer that was filled before")]
     pub(in crate::system) fn read_cached(
@@ -238,6 +243,8 @@ mod platform {
     pub(super) fn write_synced(_: BorrowedFd<'_>, _: &[IoSlice<'_>], _: u64) -> io::Result<usize> {
         Err(Errno::OPNOTSUPP.into())
     }
+
+    pub(in crate::system) fn keep_access_time(_: BorrowedFd<'_>) {}
 
     pub(in crate::system) fn read_cached(
         _: BorrowedFd<'_>,
