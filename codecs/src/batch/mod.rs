@@ -18,7 +18,7 @@ pub use build::{AppendError, BatchBuilder, BatchFull, BatchOptions, data_record_
 pub use header::{
     Attributes, BATCH_BYTES_MAX, BatchHeader, CRC_FROM, HEADER_BYTES, LENGTH_OVERHEAD, patch_offset_and_epoch,
 };
-pub use records::{GeneralRecord, GeneralRecords, Record, RecordHeaders, Records};
+pub use records::{GeneralRecord, GeneralRecords, Record, RecordHeaders, RecordPosition, Records};
 pub use search::{Found, find_valid_batch};
 pub use view::{Batch, Batches, Tail};
 

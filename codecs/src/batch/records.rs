@@ -70,7 +70,15 @@ pub struct Records<'a> {
     front: Front,
 }
 
+/// A place between two [`Records`] of a batch. It does not borrow the batch. The default is before the first record.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct RecordPosition {
+    index: i32,
+    bytes_left: usize,
+}
+
 impl<'a> Records<'a> {
+    #[inline]
     pub(super) fn new(header: &BatchHeader, bytes: &'a [u8]) -> Result<Records<'a>, DecodeError> {
         header.check_strict()?;
         // The count was checked to be positive. Refuse a count that is too large for the bytes before any
@@ -100,6 +108,26 @@ impl<'a> Records<'a> {
     #[inline]
     pub const fn remaining(&self) -> usize {
         (self.count - self.index).cast_unsigned() as usize
+    }
+
+    /// The place before the next record.
+    #[inline]
+    pub fn position(&self) -> RecordPosition {
+        RecordPosition { index: self.index, bytes_left: self.reader.len() }
+    }
+
+    /// Continues at a later [position](Records::position) in the same batch, without reading the records before it.
+    #[inline]
+    pub fn skip_to(&mut self, position: RecordPosition) {
+        if position.index <= self.index || position.index > self.count {
+            return;
+        }
+
+        let rest = self.reader.rest();
+        self.reader =
+            Reader::new(rest.get(rest.len().saturating_sub(position.bytes_left)..).unwrap_or_default());
+        self.index = position.index;
+        self.front = if self.control { Front::NONE } else { Front::of(self.index) };
     }
 
     /// Ends the iteration. All functions that use `self` are inlined, so that a loop keeps it in registers.
@@ -197,6 +225,7 @@ impl Front {
     /// No record has it: for control batches, and for an index of 2^20 or more.
     const NONE: Front = Front { bytes: 1, mask: 0, size: 0 };
 
+    #[inline]
     fn of(index: i32) -> Front {
         const NO_KEY: u64 = 1;
         const MORE: u64 = 0x80;

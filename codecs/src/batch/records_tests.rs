@@ -246,3 +246,25 @@ fn the_general_iterator_refuses_what_kafkas_general_reader_refuses() {
     let batch = Batch::check(&bytes).unwrap();
     assert!(batch.records_general(batch.records_bytes()).next().is_none(), "compaction leaves such");
 }
+
+#[test]
+fn an_iterator_continues_at_the_position_of_another_one() {
+    let mut bytes = Vec::new();
+    let mut builder = super::super::BatchBuilder::new(&mut bytes, super::super::BatchOptions::data(7, 1, 0));
+    for length in 1..200 {
+        builder.append(None, &vec![1; length]).unwrap();
+    }
+    builder.finish();
+
+    let batch = Batch::check(&bytes).unwrap();
+    let mut first = batch.records().unwrap();
+    loop {
+        let mut second = batch.records().unwrap();
+        second.skip_to(first.position());
+        assert!(second.eq(first.clone()), "{:?}", first.position());
+
+        if first.next().is_none() {
+            break;
+        }
+    }
+}

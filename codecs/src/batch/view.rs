@@ -47,6 +47,13 @@ impl<'a> Batch<'a> {
         }
     }
 
+    /// The batch of a caller that has parsed its header before. `header` must be that of `bytes`, which must be the complete batch.
+    #[inline]
+    pub fn with_header(header: BatchHeader, bytes: &'a [u8]) -> Batch<'a> {
+        debug_assert_eq!(header.size(), bytes.len(), "the header is that of another batch");
+        Batch { header, bytes }
+    }
+
     /// Compares the stored CRC with that of the bytes.
     ///
     /// # Errors
