@@ -162,6 +162,15 @@ pub(crate) struct Wanted {
     pub(crate) generation: u64,
 }
 
+impl Wanted {
+    /// A caller reads fewer bytes from the page cache itself. More would hold up its executor, and gain from a lane that reads ahead.
+    pub(crate) const LARGE_BYTES: usize = 128 << 10;
+
+    pub(crate) fn is_small(&self) -> bool {
+        self.bytes_max < Wanted::LARGE_BYTES
+    }
+}
+
 /// How far a read may go.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Isolation {
