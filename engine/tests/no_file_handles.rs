@@ -123,6 +123,45 @@ fn a_start_and_an_open_need_few_handles_although_their_work_runs_together() {
     setrlimit(Resource::Nofile, limits).unwrap();
 }
 
+#[test]
+fn small_reads_of_many_logs_keep_few_handles_and_give_them_back_for_a_read() {
+    const LOGS: usize = 4;
+    const SEGMENTS: i64 = 20;
+    let _one_by_one = LIMIT.lock().unwrap();
+    let limits = getrlimit(Resource::Nofile);
+    setrlimit(Resource::Nofile, Rlimit { current: Some(256), ..limits }).unwrap();
+    let all_handles = || Vec::from_iter(std::iter::from_fn(|| File::open("/dev/null").ok()));
+    let read = |log: &MetadataLog, from| log.read_blocking(Offset(from), kraftlog::Isolation::Uncommitted, 1);
+
+    let dirs = [(); LOGS].map(|()| tempfile::tempdir().unwrap());
+    let logs = dirs.each_ref().map(|dir| {
+        let mut config = LogConfig::default();
+        (config.segment_bytes_max, config.tail_cache_bytes_max) = (100, 0);
+        let dir = MetadataDir::open_blocking(dir.path(), BackendChoice::Portable).unwrap();
+        let (log, _) = MetadataLog::open_blocking(dir, config).unwrap();
+        (0..=SEGMENTS).for_each(|_| append(&log).unwrap());
+        log
+    });
+
+    let free_before = all_handles().len();
+    for log in &logs {
+        (0..SEGMENTS).for_each(|from| drop(read(log, from).unwrap()));
+    }
+    let handles = all_handles();
+    let kept = free_before - handles.len();
+    assert!(kept <= 4 * LOGS + 256 / 16, "{kept} handles");
+
+    // Without `RWF_NOWAIT`, the first log has none to give back.
+    if kept > 4 * LOGS {
+        assert_eq!(read(&logs[0], SEGMENTS).unwrap().start, Offset(SEGMENTS));
+    }
+    drop(handles);
+    for log in logs {
+        log.close_blocking().unwrap();
+    }
+    setrlimit(Resource::Nofile, limits).unwrap();
+}
+
 /// With `uring`, the kind was `Unsupported`. And each directory that a start could not read or lock was offline.
 #[test]
 fn a_start_with_any_number_of_handles_is_complete_or_can_be_tried_again() {

@@ -55,6 +55,15 @@ pub trait Layer: Send + Sync + 'static {
         }
     }
 
+    /// By default nothing is cached, so that each read passes [`Layer::read_at`].
+    fn read_cached(&self, _file: &dyn File, _position: u64, _len: usize, _buf: &mut BytesMut) -> usize {
+        0
+    }
+
+    fn may_stay_open(&self, _file: &dyn File) -> bool {
+        false
+    }
+
     fn take(&self, disk: &dyn Disk, step: Step) -> impl Future<Output = Result<()>> + Send {
         async move {
             let (op, path) = step.subject();
@@ -321,6 +330,12 @@ impl<L: Layer> File for WrappedFile<L> {
     }
     fn read_at<'a>(&'a self, position: u64, len: usize, buf: BytesMut) -> BoxFuture<'a, Result<BytesMut>> {
         Box::pin(self.disk.layer.read_at(&*self.inner, position, len, buf))
+    }
+    fn read_cached(&self, position: u64, len: usize, buf: &mut BytesMut) -> usize {
+        self.disk.layer.read_cached(&*self.inner, position, len, buf)
+    }
+    fn may_stay_open(&self) -> bool {
+        self.disk.layer.may_stay_open(&*self.inner)
     }
     fn append_and_sync<'a>(
         &'a self,

@@ -1,43 +1,100 @@
-//! The few files that a lane keeps open between reads. Reads that run together share them.
+//! The files that a lane keeps open between reads. Reads that run together share them.
+//!
+//! Other threads may borrow a file, but never own it. So only the lane closes one, which can wait for the disk.
 
-use kraftlog_io::{Disk, File, IoError, OpenHow};
-use std::cell::RefCell;
-use std::collections::VecDeque;
+use kraftlog_io::{Disk, File, IoError, IoErrorKind, OpenHow};
+use parking_lot::RwLock;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 /// Open files by key.
 pub(crate) struct OpenFiles<K> {
-    disk: Arc<dyn Disk>,
+    /// The limit for the files that are not kept for cached reads.
     files_max: usize,
-    /// Most recently used last.
-    files: RefCell<VecDeque<(K, Arc<dyn File>)>>,
+    /// The oldest first. Only the lane ever waits for this lock.
+    files: RwLock<Vec<OpenFile<K>>>,
+}
+
+struct OpenFile<K> {
+    key: K,
+    file: Arc<dyn File>,
+    /// It counts against the [limit of the process](File::may_stay_open), and not against `files_max`.
+    is_kept: bool,
+}
+
+/// How a file will be read.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Readers {
+    Lane,
+    /// Callers will take bytes from the page cache, so the file should stay open.
+    LaneAndCallers,
 }
 
 impl<K: PartialEq> OpenFiles<K> {
-    pub(crate) fn new(disk: Arc<dyn Disk>, files_max: usize) -> OpenFiles<K> {
-        OpenFiles { disk, files_max, files: RefCell::default() }
+    pub(crate) fn new(files_max: usize) -> OpenFiles<K> {
+        OpenFiles { files_max, files: RwLock::default() }
     }
 
-    /// The file with this key. It is opened for reading if necessary.
-    pub(crate) async fn get(&self, key: K, path: impl FnOnce() -> PathBuf) -> Result<Arc<dyn File>, IoError> {
-        let known =
-            self.files.borrow().iter().find(|(known, _)| *known == key).map(|(_, file)| Arc::clone(file));
-        let file = match known {
-            Some(file) => file,
-            None => self.disk.open(&path(), OpenHow::Read).await?,
-        };
-        self.retain(|known| *known != key);
-        let mut files = self.files.borrow_mut();
-        if files.len() >= self.files_max {
-            files.pop_front();
+    /// For the lane: the file with this key. It is opened for reading if necessary.
+    pub(crate) async fn get(
+        &self,
+        disk: &dyn Disk,
+        key: K,
+        readers: Readers,
+        path: impl FnOnce() -> PathBuf,
+    ) -> Result<Arc<dyn File>, IoError> {
+        if let Some(file) = self.find(&key) {
+            return Ok(file);
         }
-        files.push_back((key, Arc::clone(&file)));
-        Ok(file)
+
+        let path = path();
+        let file = match disk.open(&path, OpenHow::Read).await {
+            Err(error)
+                if error.kind() == IoErrorKind::TooManyOpenFiles && self.close(|open| open.is_kept) > 0 =>
+            {
+                disk.open(&path, OpenHow::Read).await?
+            }
+            opened => opened?,
+        };
+        // Another read of the group may have opened it meanwhile.
+        Ok(self.find(&key).unwrap_or_else(|| self.add(key, file, readers)))
     }
 
-    /// Closes the other files, as soon as no read uses them.
+    /// For any thread: gives the file to `read`, which must not wait. `None` if it is not open, or if the lane changes the list right now.
+    pub(crate) fn borrow<T>(&self, key: &K, read: impl FnOnce(&dyn File) -> Option<T>) -> Option<T> {
+        let files = self.files.try_read()?;
+        read(&*files.iter().find(|open| open.key == *key)?.file)
+    }
+
+    /// For the lane: closes the other files, as soon as none of its reads uses them.
     pub(crate) fn retain(&self, stays: impl Fn(&K) -> bool) {
-        self.files.borrow_mut().retain(|(key, _)| stays(key));
+        self.close(|open| !stays(&open.key));
+    }
+
+    fn find(&self, key: &K) -> Option<Arc<dyn File>> {
+        self.files.read().iter().find(|open| open.key == *key).map(|open| Arc::clone(&open.file))
+    }
+
+    fn add(&self, key: K, file: Arc<dyn File>, readers: Readers) -> Arc<dyn File> {
+        let is_kept = readers == Readers::LaneAndCallers && file.may_stay_open();
+        let mut files = self.files.write();
+        files.push(OpenFile { key, file: Arc::clone(&file), is_kept });
+
+        let is_full = files.iter().filter(|open| !open.is_kept).count() > self.files_max;
+        let oldest = files.iter().position(|open| is_full && !open.is_kept).map(|at| files.remove(at));
+        drop(files);
+        drop(oldest);
+        file
+    }
+
+    /// Closes the selected files outside of the lock, and returns their number.
+    fn close(&self, is_selected: impl Fn(&OpenFile<K>) -> bool) -> usize {
+        // The exclusive lock sends callers to the lane, so it is taken only for a change.
+        if !self.files.read().iter().any(&is_selected) {
+            return 0;
+        }
+
+        let closed: Vec<_> = self.files.write().extract_if(.., |open| is_selected(open)).collect();
+        closed.len()
     }
 }

@@ -1,15 +1,11 @@
 //! The next answer for a reader that goes through the log in large steps, such as a replay. The read lane prepares it while the
 //! reader works on the last one.
 //!
-//! There is at most one such answer. It is used only in the generation in which it was asked for, so it never has removed records.
+//! There is at most one such answer, of at most 8 MiB or one batch. It is used only in the generation in which it was asked for, so it never has removed records.
 
 use crate::values::ids::Offset;
 use crate::values::outcome::read::{Fetched, Wanted};
 use std::cell::Cell;
-use std::ops::RangeInclusive;
-
-/// Smaller reads gain little, and larger ones would keep too much memory.
-const STEP_BYTES: RangeInclusive<usize> = 128 << 10..=8 << 20;
 
 #[derive(Default)]
 pub(super) struct ReadAhead {
@@ -23,8 +19,7 @@ impl ReadAhead {
     pub(super) fn after(&self, wanted: Wanted, answer: &Fetched) -> Option<Wanted> {
         let continues = self.end.replace(Some(answer.next)) == Some(wanted.from);
         let has_more = wanted.from < answer.next && answer.next < wanted.limit;
-        (continues && has_more && STEP_BYTES.contains(&wanted.bytes_max))
-            .then_some(Wanted { from: answer.next, ..wanted })
+        (continues && has_more && !wanted.is_small()).then_some(Wanted { from: answer.next, ..wanted })
     }
 
     pub(super) fn keep(&self, wanted: Wanted, answer: Fetched) {

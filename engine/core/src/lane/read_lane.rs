@@ -1,29 +1,34 @@
 //! The read lane: positional reads of batches that are not in memory any more. Reads that wait at the same time run together, up to a limit for their bytes.
 //!
 //! It takes the place of an offset from the contents of the log, reads without a lock, and then looks at the generation:
-//! if records were removed in the meantime, the bytes may belong to two histories, and it reads again. A few segment files
-//! stay open; a file belongs to a segment's identity, not to its name.
+//! if records were removed in the meantime, the bytes may belong to two histories, and it reads again.
+//!
+//! A few segment files stay open, and more for the callers that read the page cache themselves (`log/cached_read.rs`). A file belongs
+//! to a segment's identity, not to its name.
 
 use crate::contents::log::{Placed, SegmentId};
-use crate::files::open_files::OpenFiles;
+use crate::files::open_files::{OpenFiles, Readers};
 use crate::files::read_groups::serve_all;
 use crate::files::segment_walk::Walk;
 use crate::lane::read_ahead::ReadAhead;
 use crate::lane::shared::ops::ReadOp;
 use crate::lane::shared::state::Shared;
-use crate::metrics::Metrics;
 use crate::values::outcome::read::{Fetched, ReadError, Wanted};
 use kraftlog_codecs::names;
 use kraftlog_io::{Disk, IoErrorKind};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// Segment files that stay open.
+/// Segment files that stay open in any case.
 const FILES_MAX: usize = 4;
+
+pub(crate) fn no_open_segments() -> OpenFiles<(SegmentId, u64)> {
+    OpenFiles::new(FILES_MAX)
+}
 
 /// Serves the read queue until it is closed and empty.
 pub(crate) async fn run(shared: Arc<Shared>, disk: Arc<dyn Disk>) {
-    let lane = &ReadLane { shared, files: OpenFiles::new(disk, FILES_MAX), ahead: ReadAhead::default() };
+    let lane = &ReadLane { shared, disk, ahead: ReadAhead::default() };
     let mut ops = VecDeque::new();
     while lane.shared.read_queue.take(&mut ops).await {
         serve_all(
@@ -35,15 +40,21 @@ pub(crate) async fn run(shared: Arc<Shared>, disk: Arc<dyn Disk>) {
         .await;
         // An open file would keep the space of a removed segment.
         let generation = lane.shared.contents.view().generation;
-        lane.files.retain(|(_, opened_in)| *opened_in == generation);
+        lane.shared.open_segments.retain(|(_, opened_in)| *opened_in == generation);
     }
 }
 
 struct ReadLane {
     shared: Arc<Shared>,
-    /// With the [`Ends::generation`](crate::Ends::generation) before the file was opened.
-    files: OpenFiles<(SegmentId, u64)>,
+    disk: Arc<dyn Disk>,
     ahead: ReadAhead,
+}
+
+/// Otherwise the last handle of the log would close the files, perhaps in a task.
+impl Drop for ReadLane {
+    fn drop(&mut self) {
+        self.shared.open_segments.retain(|_| false);
+    }
 }
 
 impl ReadLane {
@@ -60,7 +71,6 @@ impl ReadLane {
         {
             return Some(op);
         }
-        Metrics::add(&self.shared.metrics.reads_from_disk, 1);
         let next = read.as_ref().ok().and_then(|read| self.ahead.after(op.wanted, read));
         let is_idle = is_alone && self.shared.read_queue.with(|(), waiting| waiting.is_empty());
         op.answer.send(read);
@@ -109,7 +119,10 @@ impl ReadLane {
             return Ok(read);
         }
         let path = || self.shared.part_dir.join(names::segment_name(placed.base.0));
-        let file = self.files.get((placed.segment, wanted.generation), path).await?;
+        let readers = if wanted.is_small() { Readers::LaneAndCallers } else { Readers::Lane };
+        let key = (placed.segment, wanted.generation);
+        let file = self.shared.open_segments.get(&*self.disk, key, readers, path).await?;
+
         match Walk::new(&*file, placed, placed.floor, wanted).collect().await {
             // The index is a cache and may be wrong: search again from the segment's first byte.
             Err(error) if error.is_damage() && placed.floor.position > 0 => {

@@ -7,7 +7,7 @@
 //! The lane does not check the bytes. The follower has to check the complete file in any case.
 
 use crate::contents::catalog::checkpoint_path;
-use crate::files::open_files::OpenFiles;
+use crate::files::open_files::{OpenFiles, Readers};
 use crate::files::read_groups::serve_all;
 use crate::lane::shared::snapshot_ops::ServeOp;
 use crate::lane::shared::snapshots::FileId;
@@ -20,11 +20,11 @@ use std::sync::Arc;
 
 /// Serves the queue until it is closed and empty.
 pub(crate) async fn run(shared: Arc<Shared>, disk: Arc<dyn Disk>) {
-    let (shared, files) = (&*shared, &OpenFiles::new(disk, 1));
+    let (shared, disk, files) = (&*shared, &*disk, &OpenFiles::new(1));
     let mut ops = VecDeque::new();
     while shared.snapshots.serve_queue().take(&mut ops).await {
         let serve = async |op: ServeOp, is_alone: bool| {
-            let read = match read(shared, files, &op).await {
+            let read = match read(shared, disk, files, &op).await {
                 Err(SnapshotError::Io(cause)) if cause.kind() == IoErrorKind::NotFound => {
                     Err(shared.snapshots.file_is_gone(op.id, &cause.path))
                 }
@@ -44,9 +44,14 @@ pub(crate) async fn run(shared: Arc<Shared>, disk: Arc<dyn Disk>) {
     }
 }
 
-async fn read(shared: &Shared, files: &OpenFiles<FileId>, op: &ServeOp) -> Result<Bytes, SnapshotError> {
+async fn read(
+    shared: &Shared,
+    disk: &dyn Disk,
+    files: &OpenFiles<FileId>,
+    op: &ServeOp,
+) -> Result<Bytes, SnapshotError> {
     let listed = shared.snapshots.file_of(op.id).ok_or(SnapshotError::Unknown { id: op.id })?;
-    let file = files.get(listed, || checkpoint_path(&shared.part_dir, op.id)).await?;
+    let file = files.get(disk, listed, Readers::Lane, || checkpoint_path(&shared.part_dir, op.id)).await?;
     let buf = file.read_at(op.position, op.len, BytesMut::with_capacity(op.len)).await?;
     if buf.is_empty() && op.len > 0 {
         // The file has become shorter. After an empty answer, a follower would ask for the same position

@@ -5,6 +5,7 @@
 pub(crate) mod append;
 pub(crate) mod append_as_follower;
 pub(crate) mod append_until_durable;
+mod cached_read;
 pub(crate) mod close;
 mod committed;
 pub(crate) mod conflict;

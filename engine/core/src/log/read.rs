@@ -1,11 +1,14 @@
 //! Reading complete batches from an offset.
 //!
-//! The newest batches come from memory, without a copy if one batch answers. The read lane reads the others. No batch is
-//! returned that ends above the limit: the high watermark for committed reads, the log end for uncommitted ones, and the
+//! The newest batches come from memory, without a copy if one batch answers. A small read of others tries the page
+//! cache (`cached_read.rs`). The read lane reads the rest.
+//!
+//! No batch is returned that ends above the limit: the high watermark for committed reads, the log end for uncommitted ones, and the
 //! durable end for both when the log is fenced.
 
 use crate::contents::recent::concat;
 use crate::lane::shared::ops::{LogOp, ReadOp};
+use crate::log::cached_read::CachedRead;
 use crate::log::handle::MetadataLog;
 use crate::metrics::Metrics;
 use crate::sync::blocking::block_on;
@@ -36,7 +39,7 @@ impl MetadataLog {
         shared.check_open()?;
         let bytes_max = bytes_max.min(ANSWER_BYTES_MAX);
 
-        let (wanted, recent) = shared.contents.change_quietly(|contents| {
+        let (wanted, recent, planned) = shared.contents.change_quietly(|contents| {
             let ends = contents.ends();
             if from < ends.start || from > ends.end {
                 return Err(ReadError::OutOfRange { offset: from, start: ends.start, end: ends.end });
@@ -47,7 +50,10 @@ impl MetadataLog {
             };
             let limit = if ends.is_fenced { limit.min(ends.durable_end) } else { limit };
             let recent = if from < limit { contents.recent_mut().read(from, limit, bytes_max) } else { None };
-            Ok((Wanted { from, limit, bytes_max, generation: ends.generation }, recent))
+
+            let wanted = Wanted { from, limit, bytes_max, generation: ends.generation };
+            let planned = if recent.is_none() { CachedRead::plan(contents, wanted) } else { None };
+            Ok((wanted, recent, planned))
         })?;
         if from >= wanted.limit {
             return Ok(Fetched::nothing(from));
@@ -56,11 +62,23 @@ impl MetadataLog {
             Metrics::add(&shared.metrics.reads_from_memory, 1);
             return Ok(concat(from, batches));
         }
+
         let called = shared.rt.monotonic();
-        let (answer, read) = oneshot();
-        shared.read_queue.push(ReadOp { wanted, answer })?;
-        let read = shared.answer(read).await?;
+        let cached = match planned {
+            Some(planned) => planned.run(shared).await,
+            None => None,
+        };
+        let read = match cached {
+            Some(fetched) => Ok(fetched),
+            None => {
+                let (answer, read) = oneshot();
+                shared.read_queue.push(ReadOp { wanted, answer })?;
+                shared.answer(read).await?
+            }
+        };
+        Metrics::add(&shared.metrics.reads_from_disk, 1);
         shared.metrics.read_latency.record(shared.rt.monotonic().saturating_sub(called));
+
         if read.as_ref().is_err_and(ReadError::is_damage) {
             // The caller may end the process as soon as it has the error.
             let (answer, recorded) = oneshot();

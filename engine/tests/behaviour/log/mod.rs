@@ -5,6 +5,7 @@ mod alone;
 mod alone_faults;
 mod append;
 mod append_and_wait;
+mod cached_reads;
 mod close;
 mod durability;
 mod groups;

@@ -1,4 +1,5 @@
-//! The thread of the executor makes no system call on a file of the node, from its start to its drop. strace shows the calls.
+//! The thread of the executor makes no system call on a file of the node, from its start to its drop, except reads with `RWF_NOWAIT`.
+//! strace shows the calls.
 //!
 //! The node also counts the ticks of a timer in each step. `tests/slow-disk` runs this on a disk whose every call takes 200 ms.
 
@@ -62,6 +63,7 @@ async fn live(way: Way, executor: LocalExecutor, dir: &str) {
     assert_eq!(log.metrics().segments_rolled(), 2);
 
     ticking("read", log.read(Offset(0), Isolation::Uncommitted, 1)).await.unwrap();
+    ticking("cached read", log.read(Offset(1), Isolation::Uncommitted, 1)).await.unwrap();
     ticking("truncation", log.truncate_to(Offset(4))).await.unwrap();
     ticking("snapshot", commit_and_snapshot(&log, SnapshotId::new(4, 1))).await;
     ticking("close", log.close()).await.unwrap();
@@ -104,7 +106,12 @@ in_both_tasks! {
 fn check_calls(way: Way, calls: &str, thread: &str) {
     let of_executor = || calls.lines().filter(|call| call.split(' ').next() == Some(thread));
     assert!(of_executor().count() > 0);
-    let on_files = Vec::from_iter(of_executor().filter(|call| call.contains("traced-node")));
+    // The flags of an unfinished call are in a later line.
+    let cannot_wait = |call: &str| {
+        call.contains("preadv2(") && (call.contains("RWF_NOWAIT") || call.contains("unfinished"))
+    };
+    let on_files =
+        Vec::from_iter(of_executor().filter(|call| call.contains("traced-node") && !cannot_wait(call)));
     assert!(on_files.is_empty(), "{on_files:#?}");
 
     let is_on_segment = |call: &&str| call.contains("metadata-0/000") && call.contains(".log>");

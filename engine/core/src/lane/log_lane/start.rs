@@ -140,6 +140,7 @@ fn shared(
         log_queue: Queue::new(order),
         failures_received: ReceivedFailures::new(),
         read_queue: Queue::new(()),
+        open_segments: read_lane::no_open_segments(),
         budget: Arc::new(Budget::new(config.queue_bytes_max)),
         snapshots: Snapshots::new(Arc::clone(&contents), dir.rt().monotonic()),
         cleaning: Cleaning::new(),

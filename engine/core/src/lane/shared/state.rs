@@ -6,11 +6,12 @@
 //! - A failed sync must call [`Shared::fence`].
 //! - The state of the log lane is here, too: while the lane sleeps, it is in the queue, where a client can borrow it.
 
-use crate::contents::log::Contents;
+use crate::contents::log::{Contents, SegmentId};
 use crate::contents::observed::Observed;
 use crate::contents::vote::RecordedVote;
 use crate::files::active_segment::ActiveSegment;
 use crate::files::dir::{LogLease, SharedClusterId};
+use crate::files::open_files::OpenFiles;
 use crate::lane::pace::FastestCommit;
 use crate::lane::patience::{Expected, Patience};
 use crate::lane::shared::cleaning::Cleaning;
@@ -50,6 +51,8 @@ pub(crate) struct Shared {
     pub(crate) log_queue: Queue<LogOp, Order, Box<LogLane>>,
     pub(crate) failures_received: Arc<ReceivedFailures>,
     pub(crate) read_queue: Queue<ReadOp>,
+    /// The files of the read lane, with the [generation](crate::Ends::generation) before each was opened.
+    pub(crate) open_segments: OpenFiles<(SegmentId, u64)>,
     pub(crate) contents: Arc<Observed<Contents>>,
     /// Bytes that may be queued.
     pub(crate) budget: Arc<Budget>,
