@@ -82,8 +82,13 @@ impl LoaderLane {
         let mut goal = self.log.high_watermark();
         let rt = &**self.log.rt();
         let (mut pace, mut old_images) = (Pace::new(rt), OldImages::default());
+        // Where the last step has ended, if it was a batch.
+        let mut batch_end = None;
         loop {
-            let step = self.with_retries(async || self.next_step(&mut replay, &mut state).await).await?;
+            let step = match replay.next_in_memory() {
+                Some(batch) => Replayed::Batch(batch),
+                None => self.with_retries(async || self.next_step(&mut replay, &mut state).await).await?,
+            };
             let of_log = match &step {
                 Replayed::Batch(batch) => Some(batch.header()),
                 _ => None,
@@ -93,7 +98,11 @@ impl LoaderLane {
                 goal = goal.max(self.log.ends().committed());
             }
 
-            self.advance_to(&step, &mut state)?;
+            if of_log.map(|batch| batch.base_offset) != batch_end {
+                self.advance_to(&step, &mut state)?;
+            }
+            batch_end = of_log.map(|batch| batch.next_offset());
+
             state.apply(&step).inspect_err(|error| self.keep_records(error, replay.next_offset()))?;
             if let Some(batch) = of_log {
                 self.published

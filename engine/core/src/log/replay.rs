@@ -29,6 +29,7 @@ use crate::values::snapshot::refusal::SnapshotRefusal;
 use crate::values::target::target;
 use bytes::Bytes;
 use kraftlog_codecs::batch::{Batch, BatchHeader, Record};
+use kraftlog_codecs::compress::Compression;
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::secrets::Length;
 use std::fmt;
@@ -106,8 +107,8 @@ impl fmt::Debug for Replayed {
 pub struct ReplayBatch {
     header: BatchHeader,
     bytes: Bytes,
-    /// The batch without its compression, if it has one.
-    decompressed: Result<Option<Bytes>, DecodeError>,
+    /// The batch without its compression, if it has one. That is rare, and the box keeps the other batches small.
+    decompressed: Option<Box<Result<(BatchHeader, Bytes), DecodeError>>>,
     snapshot: Option<SnapshotId>,
     /// Records below this offset were returned before.
     from: Offset,
@@ -125,12 +126,15 @@ impl fmt::Debug for ReplayBatch {
 }
 
 impl ReplayBatch {
+    #[inline(always)]
     fn new(header: BatchHeader, bytes: Bytes, snapshot: Option<SnapshotId>, from: Offset) -> ReplayBatch {
-        let plain = Batch::parse(&bytes).and_then(|batch| batch.decompressed());
-        ReplayBatch { header, bytes, decompressed: plain.map(|plain| plain.map(Bytes::from)), snapshot, from }
+        let is_plain = header.compression() == Ok(Compression::None);
+        let decompressed = if is_plain { None } else { Some(Box::new(decompress(&bytes))) };
+        ReplayBatch { header, bytes, decompressed, snapshot, from }
     }
 
     /// The header of the batch.
+    #[inline]
     pub fn header(&self) -> &BatchHeader {
         &self.header
     }
@@ -151,30 +155,43 @@ impl ReplayBatch {
     ///
     /// # Errors
     /// [`DecodeError`] if the batch is not one that KRaft writes. Each record may be an error too.
+    #[inline]
     pub fn records(&self) -> Result<impl Iterator<Item = Result<Record<'_>, DecodeError>>, DecodeError> {
         let from = self.from.0;
         let records = self.plain()?.records()?;
         Ok(records.filter(move |record| !matches!(record, Ok(record) if record.offset < from)))
     }
 
-    /// As [`records`](Self::records), as offsets and values that share the buffer of the batch.
+    /// The offset of the first record that was not returned before.
     #[cfg(feature = "loader")]
-    pub(crate) fn values(&self) -> Result<Vec<(Offset, Bytes)>, DecodeError> {
-        let bytes = self.plain_bytes()?;
-        self.records()?
-            .map(|record| record.map(|record| (Offset(record.offset), bytes.slice_ref(record.payload()))))
-            .collect()
+    pub(crate) fn first_new_offset(&self) -> Offset {
+        self.from
+    }
+
+    /// The bytes of [`plain`](Self::plain), if that is no error.
+    #[cfg(feature = "loader")]
+    pub(crate) fn plain_bytes(&self) -> &Bytes {
+        match self.decompressed.as_deref() {
+            Some(Ok((_, bytes))) => bytes,
+            None | Some(Err(_)) => &self.bytes,
+        }
     }
 
     /// The batch without its compression.
+    #[inline]
     pub(crate) fn plain(&self) -> Result<Batch<'_>, DecodeError> {
-        Batch::parse(self.plain_bytes()?)
+        match self.decompressed.as_deref() {
+            None => Ok(Batch::with_header(self.header, &self.bytes)),
+            Some(Ok((header, bytes))) => Ok(Batch::with_header(*header, bytes)),
+            Some(Err(cause)) => Err(*cause),
+        }
     }
+}
 
-    fn plain_bytes(&self) -> Result<&Bytes, DecodeError> {
-        let decompressed = self.decompressed.as_ref().map_err(|cause| *cause)?;
-        Ok(decompressed.as_ref().unwrap_or(&self.bytes))
-    }
+#[cold]
+fn decompress(compressed: &[u8]) -> Result<(BatchHeader, Bytes), DecodeError> {
+    let plain = Bytes::from(Batch::parse(compressed)?.decompressed()?.unwrap_or_else(|| compressed.to_vec()));
+    Ok((BatchHeader::parse(&plain)?, plain))
 }
 
 /// Why a replay cannot continue.
@@ -295,6 +312,33 @@ impl Replay {
     /// # Cancel safety
     /// If the future is dropped, nothing is lost.
     pub async fn next(&mut self) -> Result<Replayed, ReplayError> {
+        match self.next_in_memory() {
+            Some(batch) => Ok(Replayed::Batch(batch)),
+            None => self.next_step().await,
+        }
+    }
+
+    /// The next step, if that is a batch of the last read. Most steps are, and this is all that they cost.
+    // As a call, it would write the batch to memory, and its caller would wait for that to copy it.
+    #[inline(always)]
+    pub(crate) fn next_in_memory(&mut self) -> Option<ReplayBatch> {
+        let (State::Log(read), Some(next)) = (&mut self.state, &mut self.next) else { return None };
+        if self.log.shared().ending.get().is_some() {
+            return None;
+        }
+
+        loop {
+            let header = *Batch::parse(read).ok()?.header();
+            let (bytes, from) = (read.split_to(header.size()), *next);
+            *next = Offset(header.next_offset()).max(from);
+
+            if !header.is_control() && *next > from {
+                return Some(ReplayBatch::new(header, bytes, None, from));
+            }
+        }
+    }
+
+    async fn next_step(&mut self) -> Result<Replayed, ReplayError> {
         loop {
             self.log.shared().check_open()?;
             let step = match &mut self.state {
@@ -498,19 +542,17 @@ impl Replay {
     }
 
     async fn log_step(&mut self) -> Result<Option<Replayed>, ReplayError> {
-        let State::Log(read) = &mut self.state else { unreachable!("the log is being read") };
+        if let Some(batch) = self.next_in_memory() {
+            return Ok(Some(Replayed::Batch(batch)));
+        }
+
+        let State::Log(read) = &self.state else { unreachable!("the log is being read") };
         let Some(next) = self.next else { unreachable!("the log is read from an offset") };
         if read.is_empty() {
             return self.read_log(next).await;
         }
-        let bad = |cause| ReplayError::BadBatch { offset: next, cause };
-        let header = *Batch::parse(read).map_err(bad)?.header();
-        let bytes = read.split_to(header.size());
-        self.next = Some(Offset(header.next_offset()).max(next));
-        if header.is_control() || header.next_offset() <= next.0 {
-            return Ok(None);
-        }
-        Ok(Some(Replayed::Batch(ReplayBatch::new(header, bytes, None, next))))
+        // The bytes are no batch, or else the log was closed, which the next step reports.
+        Batch::parse(read).map(|_| None).map_err(|cause| ReplayError::BadBatch { offset: next, cause })
     }
 
     /// Reads batches from `next` on. If there are none, reports this once, then waits for a change.

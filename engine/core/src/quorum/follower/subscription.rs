@@ -13,10 +13,10 @@ use crate::log::replay::{Replay, ReplayBatch, ReplayError, Replayed};
 use crate::quorum::member::Member;
 use crate::values::ids::{Offset, SnapshotId};
 use bytes::Bytes;
+use kraftlog_codecs::batch::{Batch, RecordPosition};
 use kraftlog_codecs::metadata::MetadataRecord;
 use std::collections::VecDeque;
 use std::fmt;
-use std::sync::Arc;
 
 /// One step of a [`Subscription`]. A program that keeps a state must handle each variant.
 #[derive(Debug, Clone)]
@@ -33,7 +33,12 @@ pub enum Event {
 
 /// Records of a [`Subscription`]. They keep the buffer of their read, so copy what you keep for long.
 #[derive(Clone)]
-pub struct Records(Vec<Bytes>);
+pub struct Records {
+    /// A batch without compression.
+    batch: Bytes,
+    first: RecordPosition,
+    len: usize,
+}
 
 /// The committed records of a node, in their order; see [`Member::subscribe`]. It keeps two reads in memory, each of 1 MiB or one batch.
 pub struct Subscription {
@@ -49,9 +54,8 @@ pub struct Subscription {
 /// A place in the log.
 struct Cursor {
     replay: Replay,
-    /// The records of the replay's last batch, and how many of them are passed.
-    batch: Arc<[(Offset, Bytes)]>,
-    passed: usize,
+    /// The replay's last batch and the place in it, if a marker has interrupted it.
+    rest: Option<(ReplayBatch, RecordPosition)>,
 }
 
 enum Transaction {
@@ -80,7 +84,7 @@ impl Member {
             snapshot_ends.chain([log.start_offset()]).filter(|end| *end <= from).max().unwrap_or(from);
 
         Subscription {
-            cursor: Cursor { replay: log.replay(Some(first)), batch: Arc::default(), passed: 0 },
+            cursor: Cursor { replay: log.replay(Some(first)), rest: None },
             transaction: Transaction::None,
             complete: from,
             ready: VecDeque::new(),
@@ -105,24 +109,31 @@ impl Subscription {
             if let Some(error) = &self.broken {
                 return Err(error.clone().into());
             }
-            self.broken = self.step().await?.err();
+
+            let passed = if let Some((batch, position)) = self.cursor.rest.take() {
+                self.pass_to_marker(&batch, position)
+            } else if let Some(batch) = self.cursor.replay.next_in_memory() {
+                self.pass_to_marker(&batch, RecordPosition::default())
+            } else {
+                self.step().await?;
+                continue;
+            };
+            if let Err(error) = passed {
+                self.broken = Some(error);
+            }
         }
     }
 
-    async fn step(&mut self) -> Result<Result<(), HistoryError>, ReplayError> {
-        if self.cursor.passed < self.cursor.batch.len() {
-            return Ok(self.pass_to_marker());
-        }
-
+    async fn step(&mut self) -> Result<(), ReplayError> {
         match self.cursor.replay.next().await? {
-            Replayed::Batch(batch) => return Ok(self.take_batch(&batch)),
+            Replayed::Batch(batch) => self.cursor.rest = Some((batch, RecordPosition::default())),
             Replayed::Snapshot { id, .. } => self.restart(Some(id)),
             Replayed::Restart { from: None | Some(SnapshotId::ZERO), .. } => self.restart(None),
             Replayed::SnapshotEnd { id } | Replayed::CaughtUp(id) => self.reach(id.end_offset),
             // The begin of the other snapshot follows. Bootstrap records count only when a leader has appended them.
             Replayed::Restart { .. } | Replayed::Bootstrap(_) => {}
         }
-        Ok(Ok(()))
+        Ok(())
     }
 
     fn restart(&mut self, from: Option<SnapshotId>) {
@@ -137,38 +148,55 @@ impl Subscription {
         }
     }
 
-    fn take_batch(&mut self, batch: &ReplayBatch) -> Result<(), HistoryError> {
-        let at = Offset(batch.header().base_offset);
-        let values = batch.values().map_err(|cause| HistoryError::BadRecord { at, cause })?;
+    /// Passes the records from `position` up to the end of the batch, or up to and including the next marker.
+    fn pass_to_marker(&mut self, batch: &ReplayBatch, position: RecordPosition) -> Result<(), HistoryError> {
+        let bad_batch = |cause| HistoryError::BadRecord { at: Offset(batch.header().base_offset), cause };
+        let mut records = batch.plain().and_then(|plain| plain.records()).map_err(bad_batch)?;
+        records.skip_to(position);
 
+        let delivered_from = match self.transaction {
+            Transaction::None => self.complete,
+            Transaction::Committed => Offset::ZERO,
+            Transaction::Undecided { .. } => Offset(i64::MAX),
+        };
+        let (mut first, mut len, mut end, mut found) = (position, 0, None, None);
+        while let Some(record) = records.next() {
+            let record = record.map_err(bad_batch)?;
+            let (at, value) = (Offset(record.offset), record.payload());
+            if at < batch.first_new_offset() {
+                first = records.position();
+                continue;
+            }
+            if let Some(mark) = marker(value) {
+                found = Some((at, mark));
+                break;
+            }
+
+            if at < delivered_from {
+                first = records.position();
+            } else if let Err(cause) = MetadataRecord::decode(value) {
+                return Err(HistoryError::BadRecord { at, cause });
+            } else {
+                len += 1;
+            }
+            end = Some(at + 1);
+        }
+
+        if len > 0 {
+            self.ready.push_back(Event::Records(Records { batch: batch.plain_bytes().clone(), first, len }));
+        }
+        if found.is_some() {
+            self.cursor.rest = Some((batch.clone(), records.position()));
+        }
+        // The offsets in a snapshot are not those of the log, and its markers mean nothing.
         if batch.snapshot().is_some() {
-            return self.deliver(values.iter().filter(|(_, value)| marker(value).is_none()));
-        }
-        (self.cursor.batch, self.cursor.passed) = (values.into(), 0);
-        Ok(())
-    }
-
-    /// Passes one marker, or the records up to the next marker or to the end of the batch.
-    fn pass_to_marker(&mut self) -> Result<(), HistoryError> {
-        let batch = Arc::clone(&self.cursor.batch);
-        let rest = &batch[self.cursor.passed..];
-        let (at, first) = &rest[0];
-        if let Some(mark) = marker(first) {
-            self.cursor.passed += 1;
-            return self.pass_marker(*at, mark);
+            return Ok(());
         }
 
-        let records = &rest[..rest.iter().take_while(|(_, value)| marker(value).is_none()).count()];
-        self.cursor.passed += records.len();
-
-        let complete = self.complete;
-        match self.transaction {
-            Transaction::None => self.deliver(records.iter().filter(|(at, _)| *at >= complete))?,
-            Transaction::Committed => self.deliver(records.iter())?,
-            Transaction::Undecided { .. } => {}
+        if let Some(end) = end {
+            self.reach(end);
         }
-        self.reach(records[records.len() - 1].0 + 1);
-        Ok(())
+        found.map_or(Ok(()), |(at, mark)| self.pass_marker(at, mark))
     }
 
     fn pass_marker(&mut self, at: Offset, mark: Mark) -> Result<(), HistoryError> {
@@ -177,9 +205,8 @@ impl Subscription {
                 return Err(HistoryError::BeginInside { at, open: begin });
             }
             (Mark::Begin, _) => {
-                let Cursor { replay, batch, passed } = &self.cursor;
                 let bookmark =
-                    Cursor { replay: replay.bookmark(), batch: Arc::clone(batch), passed: *passed };
+                    Cursor { replay: self.cursor.replay.bookmark(), rest: self.cursor.rest.clone() };
                 self.transaction = Transaction::Undecided { begin: at, bookmark: Box::new(bookmark) };
             }
             (_, Transaction::None) => return Err(HistoryError::EndOutside { at }),
@@ -191,35 +218,31 @@ impl Subscription {
         }
         Ok(())
     }
-
-    fn deliver<'a>(
-        &mut self,
-        records: impl Iterator<Item = &'a (Offset, Bytes)>,
-    ) -> Result<(), HistoryError> {
-        let mut values = Vec::new();
-        for (at, value) in records {
-            MetadataRecord::decode(value).map_err(|cause| HistoryError::BadRecord { at: *at, cause })?;
-            values.push(value.clone());
-        }
-
-        if !values.is_empty() {
-            self.ready.push_back(Event::Records(Records(values)));
-        }
-        Ok(())
-    }
 }
 
 impl Records {
     /// The records, at least one.
+    #[inline]
     pub fn iter(&self) -> impl ExactSizeIterator<Item = MetadataRecord<'_>> {
-        self.0.iter().map(|value| MetadataRecord::decode(value).expect("it was decoded before").record)
+        const CHECKED: &str = "the subscription has decoded it before";
+
+        let mut records = Batch::parse(&self.batch).and_then(|batch| batch.records()).expect(CHECKED);
+        records.skip_to(self.first);
+        (0..self.len).map(move |_| {
+            let record = records.next().and_then(Result::ok).expect(CHECKED);
+            // `expect` would copy the large record once more.
+            match MetadataRecord::decode(record.payload()) {
+                Ok(framed) => framed.record,
+                Err(_) => unreachable!("{CHECKED}"),
+            }
+        })
     }
 }
 
 /// Without the records, which may contain secrets.
 impl fmt::Debug for Records {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Records").field("len", &self.0.len()).finish()
+        f.debug_struct("Records").field("len", &self.len).finish()
     }
 }
 
