@@ -1,0 +1,111 @@
+//! Reads of small batches from the page cache: at random offsets, as a replay, and as a subscription.
+
+use criterion::{Criterion, SamplingMode, Throughput, criterion_group, criterion_main};
+use kraftlog::bare_log::{Isolation, MetadataLog, Replayed};
+use kraftlog::quorum::Event;
+use kraftlog::{Epoch, LogConfig, Member, NodeId, Offset};
+use kraftlog_benches::place::{self, must};
+use kraftlog_benches::quorum::format_voter;
+use kraftlog_benches::runtime::Runtime;
+use kraftlog_io::rt::block_on;
+use std::hint::black_box;
+use std::path::Path;
+use std::time::Duration;
+
+const LARGE_RECORDS: i64 = 128 * 1024;
+const SMALL_RECORDS: i64 = 500_000;
+/// A `NoOpRecord`.
+const NO_OP: [u8; 4] = [1, 20, 0, 0];
+
+fn random_reads(criterion: &mut Criterion) {
+    let dir = place::fresh(env!("CARGO_TARGET_TMPDIR"));
+    let (runtime, mut log) = (Runtime::tokio(), None);
+
+    criterion.bench_function("random read of 1 KiB", |bencher| {
+        let log = log.get_or_insert_with(|| block_on(own_log(dir.path(), &[7; 1024], LARGE_RECORDS)));
+        let mut rng = fastrand::Rng::with_seed(1);
+
+        bencher.iter_custom(|reads| {
+            let read_all = async {
+                for _ in 0..reads {
+                    let from = Offset(rng.i64(0..LARGE_RECORDS));
+                    black_box(must(log.read(from, Isolation::Committed, 1).await, dir.path()));
+                }
+            };
+            kraftlog_benches::clock::once(|| runtime.block_on(read_all)).0.wall
+        });
+    });
+}
+
+fn streams(criterion: &mut Criterion) {
+    let [log_dir, node_dir] = [(); 2].map(|()| place::fresh(env!("CARGO_TARGET_TMPDIR")));
+    let mut group = criterion.benchmark_group("batches of one small record");
+    group.sampling_mode(SamplingMode::Flat).sample_size(10).warm_up_time(Duration::from_millis(300));
+    group.throughput(Throughput::Elements(SMALL_RECORDS as u64));
+
+    let mut log = None;
+    group.bench_function("replay", |bencher| {
+        let log = log.get_or_insert_with(|| block_on(own_log(log_dir.path(), &[7; 20], SMALL_RECORDS)));
+        bencher.iter(|| block_on(replay(log)));
+    });
+
+    let mut voter = None;
+    group.bench_function("subscription", |bencher| {
+        let voter = voter.get_or_insert_with(|| block_on(filled_voter(node_dir.path())));
+        bencher.iter(|| block_on(subscribe(voter)));
+    });
+    group.finish();
+}
+
+async fn replay(log: &MetadataLog) {
+    let mut replay = log.replay(Some(Offset::ZERO));
+    while let Replayed::Batch(batch) = replay.next().await.expect("the log can be read") {
+        batch.records().expect("a valid batch").for_each(|record| _ = black_box(record));
+    }
+}
+
+async fn subscribe(voter: &Member) {
+    let (mut subscription, end) = (voter.subscribe(Offset::ZERO), voter.ends().high_watermark);
+    loop {
+        match subscription.next().await.expect("the log can be read") {
+            Event::Records(records) => records.iter().for_each(|record| _ = black_box(&record)),
+            Event::Complete(offset) if offset >= end => return,
+            Event::Complete(_) => {}
+            Event::Restart(_) => panic!("the log has all records"),
+        }
+    }
+}
+
+async fn own_log(dir: &Path, record: &[u8], count: i64) -> MetadataLog {
+    let mut config = LogConfig::for_own_records();
+    config.tail_cache_bytes_max = 0;
+
+    let (log, _) = must(MetadataLog::open_alone(dir, config).await, dir);
+    fill(&log, log.last_epoch(), record, count).await;
+    log
+}
+
+async fn filled_voter(dir: &Path) -> Member {
+    let builder = format_voter(dir, NodeId(1), 1).await.log_options(|log| {
+        (log.snapshot_every_bytes, log.snapshot_every_ms, log.tail_cache_bytes_max) = (u64::MAX, 0, 0);
+    });
+    let voter = must(builder.start().await, dir);
+    let leadership = must(voter.lead_alone().await, dir);
+    must(leadership.activate().await, dir);
+
+    // A leadership would let the records share batches.
+    let log = voter.unchecked_log();
+    fill(log, leadership.epoch(), &NO_OP, SMALL_RECORDS).await;
+    must(voter.loader().wait_for(log.end_offset()).await, dir);
+    voter
+}
+
+async fn fill(log: &MetadataLog, epoch: Epoch, record: &[u8], count: i64) {
+    for _ in 0..count {
+        drop(log.append_records_when_possible(epoch, [record]).await.expect("the log takes the record"));
+    }
+    log.flush().await.expect("the records are durable");
+}
+
+criterion_group!(benches, random_reads, streams);
+criterion_main!(benches);
