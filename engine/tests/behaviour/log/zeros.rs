@@ -258,10 +258,28 @@ fn zeros_that_fit_only_in_part_do_not_look_like_another_process() {
         machine.disk().on_step(|_, step| (step.op == Op::Allocate).then_some(Fault::Fails(Errno::OPNOTSUPP)));
         log.append_as_leader(Epoch(1), big_batch(0, 1, 100_000)).unwrap().durable().await.unwrap();
         machine.disk().clear_hook();
+        // The groups directly after a large one write no zeros.
+        for _ in 0..5 {
+            log.append_as_leader(Epoch(1), big_batch(0, 1, 60_000)).unwrap().durable().await.unwrap();
+        }
         machine.disk().set_capacity(Some(used_bytes(machine.disk()) + 5000));
         let steps = steps(&machine);
         append(&log, 2).await.unwrap();
         assert_eq!(ops(&steps)[..2], [Op::Allocate, Op::SetLen], "the zeros did fit");
+    });
+}
+
+// The large groups used up the zeros of the small ones, so each block was written twice.
+#[test]
+fn small_groups_between_large_ones_write_no_zeros() {
+    let machine = machine(Latency::None);
+    machine.block_on(async {
+        let log = leader(&machine).await;
+        let steps = steps(&machine);
+        for bytes in [240_000, 40_000].repeat(10) {
+            log.append_as_leader(Epoch(1), big_batch(0, 1, bytes)).unwrap().durable().await.unwrap();
+        }
+        assert_eq!(ops(&steps).iter().filter(|op| **op == Op::Allocate).count(), 1, "only the reserve");
     });
 }
 
