@@ -168,7 +168,7 @@ fn three_and_five_nodes_with_delayed_tasks_keep_the_invariants_of_raft() {
     let mut tally = Tally::default();
 
     // Each change of the engine gives other histories, so a rare event may need more than the first eight.
-    for history in 0..40 {
+    for history in 0..120 {
         let violation = quorum::history(1, history, &mut tally);
         if violation.is_some() || (history >= 7 && missing(&tally).is_none()) {
             return expect_none("quorums", &tally, violation);

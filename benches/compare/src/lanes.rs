@@ -17,7 +17,7 @@ pub(crate) const BUSY_LOOP: &str = "--busy-loop";
 const IDLE_SHAPES: [&str; 7] =
     ["1x1x64", "1x1x4096", "8x1x64", "8x1x4096", "64x1x64", "64x1x4096", "2048x1x64"];
 const BUSY_SHAPES: [&str; 3] = ["1x1x64", "8x1x64", "64x1x64"];
-const AUTO: Side = Side::Thread (BackendChoice::Auto);
+const AUTO: Side = Side::Thread(BackendChoice::Auto);
 /// With two, three, or four sides, each one starts equally often.
 const ROUNDS: usize = 12;
 

@@ -62,24 +62,33 @@ fn one_follower_that_gets_no_records_deposes_no_leader_and_still_replaces_a_dead
 }
 
 #[test]
-fn a_black_hole_that_has_closed_does_not_prolong_the_next_one() {
-    // This does not hold for each history: with about one seed in five, the next commit takes 97 seconds.
-    let quorum = allow_large_batches(Running::new(2, 3));
-    quorum.run(async {
-        let (leader, leadership) = quorum.settled().await;
-        quorum.cut_off.set(Some((leader + 1) % 3));
-        open_black_hole(&quorum, vec![leader]);
-        let _ = append_batch(&leadership, MIB, None).unwrap();
-        quorum.sleep(300_000).await;
+fn a_black_hole_whose_records_have_arrived_does_not_prolong_the_next_one() {
+    let history = |seed: &u64| {
+        let quorum = allow_large_batches(Running::new(*seed, 3));
+        let mut has_arrived = false;
+        quorum.run(async {
+            let (leader, leadership) = quorum.settled().await;
+            quorum.cut_off.set(Some((leader + 1) % 3));
+            open_black_hole(&quorum, vec![leader]);
+            let _ = append_batch(&leadership, MIB, None).unwrap();
+            quorum.sleep(300_000).await;
 
-        quorum.cut_off.set(None);
-        quorum.lose_if(|_, _, _, _| false);
-        quorum.sleep(10_000).await;
-        let (leader, leadership) = quorum.settled().await;
-        open_black_hole(&quorum, vec![leader]);
-        let _ = append_batch(&leadership, MIB, None).unwrap();
-        assert_ne!(quorum.commit_within(6).await, leader);
-    });
+            quorum.cut_off.set(None);
+            quorum.lose_if(|_, _, _, _| false);
+            quorum.sleep(10_000).await;
+            let (leader, leadership) = quorum.settled().await;
+
+            // A leader without the batch removes it. Then no node learns that the link is fast, and its period shrinks only with time.
+            has_arrived = quorum.nodes.iter().all(|node| node.metrics().bytes_appended() > MIB as u64 / 2);
+            if has_arrived {
+                open_black_hole(&quorum, vec![leader]);
+                let _ = append_batch(&leadership, MIB, None).unwrap();
+                assert_ne!(quorum.commit_within(6).await, leader, "seed {seed}");
+            }
+        });
+        has_arrived
+    };
+    assert_eq!((1..30).filter(history).take(5).count(), 5);
 }
 
 #[test]
