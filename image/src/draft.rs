@@ -220,11 +220,9 @@ impl State {
             R::ProducerIds(record) => {
                 self.next_producer_id = Some(record.next_producer_id).filter(|id| *id >= 0)
             }
-            R::AccessControlEntry(record) => {
-                self.acls.insert(record.id, Arc::new(Acl::of(record, |text| text.into())))
-            }
+            R::AccessControlEntry(record) => self.acls.insert(record.id, Acl::of(record, |text| text.into())),
             R::RemoveAccessControlEntry(record) => {
-                self.acls.remove(record.id).ok_or(Conflict::UnknownAcl(record.id))?;
+                self.acls.remove(&record.id).ok_or(Conflict::UnknownAcl(record.id))?;
             }
             R::UserScramCredential(record) => {
                 self.scram_credentials.insert(ScramUser::of(record), ScramCredential::of(record));

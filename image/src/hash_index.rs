@@ -2,8 +2,8 @@
 //! content itself. A clone shares all nodes, and a change copies the path to its bucket if another index has that path, too.
 //!
 //! It is a radix trie whose leaves are buckets. A bucket has no references, so a search reads one place in memory, and a copy
-//! counts nothing. The hash is SipHash with a secret key of this process, so nobody can choose contents that collide. Equal contents
-//! with different ids do collide. For these, the digits of the id follow those of the hash.
+//! counts nothing. The hash is SipHash with a secret key of this process, so nobody can choose contents that collide. Some collide
+//! by chance. For these, the digits of the id follow those of the hash.
 //!
 //! Invariants, which `hash_index_tests.rs` checks:
 //! - A bucket has 1 to `BUCKET_MAX` entries, which ascend.

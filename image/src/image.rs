@@ -1,14 +1,13 @@
 //! The image and what can be read from it. `draft.rs` creates new ones.
 
-use crate::acls::Acls;
 use crate::incomplete::Incomplete;
 use crate::map::Map;
 use crate::nodes::{Broker, Controller};
+use crate::prefetch::{prefetched, touch_bytes};
 use crate::security::{Acl, DelegationToken, ScramCredential, ScramUser};
 use crate::settings::{ConfigResource, ConfigValue, Quota, QuotaEntity, Settings};
 use crate::topics::Topics;
 use kraftlog_codecs::features::MetadataVersion;
-use kraftlog_codecs::metadata::AccessControlEntryRecord;
 use kraftlog_codecs::uuid::Uuid;
 use std::sync::Arc;
 
@@ -50,7 +49,7 @@ pub(crate) struct State {
     pub(crate) configs: Map<ConfigResource, Settings<ConfigValue>>,
     pub(crate) quotas: Map<QuotaEntity, Settings<Quota>>,
     pub(crate) next_producer_id: Option<i64>,
-    pub(crate) acls: Acls,
+    pub(crate) acls: Map<Uuid, Acl>,
     pub(crate) scram_credentials: Map<ScramUser, ScramCredential>,
     pub(crate) delegation_tokens: Map<Arc<str>, DelegationToken>,
 }
@@ -125,7 +124,7 @@ impl Image {
 
     /// The ACLs by their ids.
     pub fn acls(&self) -> &Map<Uuid, Acl> {
-        &self.state.acls.by_id
+        &self.state.acls
     }
 
     /// The SCRAM credentials by mechanism and user.
@@ -139,9 +138,9 @@ impl Image {
     }
 }
 
-/// The lowest id of the ACLs that are equal to this one.
-pub fn equal_acl(image: &Image, record: &AccessControlEntryRecord<'_>) -> Option<Uuid> {
-    image.state.acls.equal_to(record)
+/// The ACLs in the order of their ids, for a caller that reads all of them with their texts.
+pub fn prefetched_acls(image: &Image) -> impl Iterator<Item = (&Uuid, &Acl)> {
+    prefetched(image.acls().iter(), |(_, acl)| touch_bytes(&acl.resource_name) ^ touch_bytes(&*acl.host))
 }
 
 /// True if the image has a clone.

@@ -278,12 +278,11 @@ fn of_entry(record: &MetadataRecord<'_>, state: &State, visit: impl FnOnce(Diffe
         }
         MetadataRecord::AccessControlEntry(record) => {
             let acl = Acl::of(record, |text| text.into());
-            let change =
-                Change { before: state.acls.by_id.get(&record.id), after: Some(&acl) }.if_different();
+            let change = Change { before: state.acls.get(&record.id), after: Some(&acl) }.if_different();
             change.map(|change| Difference::Acl(record.id, change)).map(visit)
         }
         MetadataRecord::RemoveAccessControlEntry(record) => {
-            let change = Change { before: state.acls.by_id.get(&record.id), after: None }.if_different();
+            let change = Change { before: state.acls.get(&record.id), after: None }.if_different();
             change.map(|change| Difference::Acl(record.id, change)).map(visit)
         }
         _ => None,

@@ -13,7 +13,6 @@
 #![doc = include_str!("../README.md")]
 #![forbid(unsafe_code)]
 
-mod acls;
 mod broker_partitions;
 mod difference;
 mod draft;
@@ -95,5 +94,5 @@ pub use write::{SnapshotRecords, WriteError};
 #[doc(hidden)]
 pub mod internal {
     pub use crate::editor::{Editor, Refused};
-    pub use crate::image::{equal_acl, is_shared};
+    pub use crate::image::{is_shared, prefetched_acls};
 }

@@ -1,8 +1,9 @@
 //! The sorted, persistent map of the image. Its values are behind references, so that a node of the tree is cheap to copy.
 
-use crate::tree::Tree;
+use crate::tree::{Counted, Tree};
 use crate::tree_difference::differences;
 use std::borrow::Borrow;
+use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;
 
@@ -54,7 +55,8 @@ impl<K: Ord, V> Map<K, V> {
     }
 }
 
-impl<K: Ord + Clone, V: Clone> Map<K, V> {
+#[expect(private_bounds, reason = "none of these functions is public")]
+impl<K: Ord + Counted, V: Clone> Map<K, V> {
     pub(crate) fn insert(&mut self, key: K, value: V) {
         self.0.insert(key, Arc::new(value));
     }
@@ -77,7 +79,8 @@ impl<K: Ord + Clone, V: Clone> Map<K, V> {
     }
 }
 
-impl<K: Ord + Clone, L: Ord + Clone, V: Clone> Map<K, Map<L, V>> {
+#[expect(private_bounds, reason = "none of these functions is public")]
+impl<K: Ord + Counted, L: Ord + Counted, V: Clone> Map<K, Map<L, V>> {
     /// As [`Map::set`] for the inner map of `outer`, which exists only while it has entries. Returns the value that the key had.
     pub(crate) fn set_inner(&mut self, outer: K, key: L, value: Option<V>) -> Option<Arc<V>> {
         let Some(inner) = self.get_mut(&outer) else {
@@ -151,4 +154,9 @@ pub(crate) fn sort_and_keep_last<K: Ord, V>(entries: &mut Vec<(K, V)>) {
         }
         is_same
     });
+}
+
+/// Two images share most of their keys. Those compare as equal without a look at their memory, which no cache has.
+pub(crate) fn compare_shared<T: Ord + ?Sized>(one: &Arc<T>, other: &Arc<T>) -> Ordering {
+    if Arc::ptr_eq(one, other) { Ordering::Equal } else { one.cmp(other) }
 }

@@ -8,7 +8,7 @@ use crate::map::Map;
 use crate::name_order::name_order;
 use crate::security::ScramUser;
 use crate::settings::{ConfigResource, QuotaEntity};
-use crate::tree::Tree;
+use crate::tree::{Counted, Tree};
 use kraftlog_codecs::uuid::Uuid;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -17,6 +17,9 @@ use std::sync::Arc;
 
 /// Sorted runs, in the order of their records. Entries of one run with equal keys are in that order, too.
 pub(crate) struct NewEntries<K, V>(Vec<Run<K, V>>);
+
+/// As [`NewEntries`], for keys that are ids. These refer to no other memory, so they need no sort keys.
+pub(crate) struct NewById<V>(Vec<Vec<(Uuid, Arc<V>)>>);
 
 /// The entries of one batch.
 pub(crate) struct Run<K, V> {
@@ -31,8 +34,19 @@ struct SortKeys {
     ends: Vec<usize>,
 }
 
+/// One step of a merge.
+struct Step {
+    /// The number of the run that has the next entry.
+    run: u32,
+    /// That entry has the same key as the one before it.
+    is_repeated: bool,
+}
+
+/// Adds a later value to the earlier one with the same key.
+type Merge<V> = fn(&mut Arc<V>, Arc<V>);
+
 /// The key of a map.
-pub(crate) trait Key: Ord + Clone {
+pub(crate) trait Key: Ord + Counted {
     /// Appends bytes that compare as the key does.
     fn put_sort_key(&self, out: &mut Vec<u8>);
 }
@@ -79,30 +93,37 @@ impl<K: Key, V> NewEntries<K, V> {
         self.0.extend(later.0);
     }
 
-    /// `merge` adds a later value to the earlier one with the same key.
-    pub(crate) fn move_to(self, map: &mut Map<K, V>, mut merge: impl FnMut(&K, &mut Arc<V>, Arc<V>)) {
-        let (mut entries, keys): (Vec<_>, Vec<_>) =
-            self.0.into_iter().map(|run| (run.entries, run.keys)).unzip();
-        let mut order = merged(&keys).peekable();
-        let mut take = |run: usize, index: usize| entries[run][index].take().expect("each place comes once");
+    pub(crate) fn move_to(self, map: &mut Map<K, V>, merge: Merge<V>) {
+        let steps = steps_of(self.0.iter().map(|run| run.keys.iter()).collect());
 
-        if !map.is_empty() {
-            for (key, value) in order.map(|(_, run, index)| take(run, index)) {
-                match map.0.get_mut(&key) {
-                    Some(earlier) => merge(&key, earlier, value),
-                    None => drop(map.0.insert(key, value)),
-                }
-            }
-            return;
-        }
-        map.0 = Tree::of_sorted(std::iter::from_fn(|| {
-            let (sort_key, run, index) = order.next()?;
-            let (key, mut value) = take(run, index);
-            while let Some((_, run, index)) = order.next_if(|(next, ..)| *next == sort_key) {
-                merge(&key, &mut value, take(run, index).1);
-            }
-            Some((key, value))
-        }));
+        // This frees the sort keys before the tree needs memory.
+        let runs = self.0.into_iter().map(|run| run.entries.into_iter().flatten()).collect();
+        move_runs(runs, steps, map, merge);
+    }
+}
+
+impl<V> NewById<V> {
+    /// The entries of one batch, in the order of their records.
+    pub(crate) fn of(mut entries: Vec<(Uuid, Arc<V>)>) -> NewById<V> {
+        entries.sort_by_key(|(id, _)| *id);
+        NewById(if entries.is_empty() { Vec::new() } else { vec![entries] })
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.0.iter().map(Vec::len).sum()
+    }
+
+    pub(crate) fn append(&mut self, later: NewById<V>) {
+        self.0.extend(later.0);
+    }
+
+    pub(crate) fn move_to(self, map: &mut Map<Uuid, V>, merge: Merge<V>) {
+        let steps = steps_of(self.0.iter().map(|run| run.iter().map(|(id, _)| *id)).collect());
+        move_runs(self.0.into_iter().map(Vec::into_iter).collect(), steps, map, merge);
     }
 }
 
@@ -111,22 +132,60 @@ impl SortKeys {
     fn get(&self, index: usize) -> &[u8] {
         &self.bytes[index.checked_sub(1).map_or(0, |before| self.ends[before])..self.ends[index]]
     }
+
+    fn iter(&self) -> impl ExactSizeIterator<Item = &[u8]> {
+        (0..self.ends.len()).map(|index| self.get(index))
+    }
 }
 
-/// Each sort key with the number of its run and its index there, in ascending order.
-fn merged(runs: &[SortKeys]) -> impl Iterator<Item = (&[u8], usize, usize)> {
-    let mut heads =
-        BinaryHeap::from_iter(runs.iter().enumerate().map(|(run, keys)| Reverse((keys.get(0), run, 0))));
-    std::iter::from_fn(move || {
-        let mut lowest = heads.peek_mut()?;
-        let Reverse((key, run, index)) = *lowest;
-        if index + 1 < runs[run].ends.len() {
-            *lowest = Reverse((runs[run].get(index + 1), run, index + 1));
-        } else {
-            PeekMut::pop(lowest);
+/// The steps that merge these runs of ascending keys. Of equal keys, that of the earlier run comes first.
+fn steps_of<T: Ord + Copy>(mut runs: Vec<impl ExactSizeIterator<Item = T>>) -> Vec<Step> {
+    let mut steps = Vec::with_capacity(runs.iter().map(ExactSizeIterator::len).sum());
+    let firsts = runs.iter_mut().zip(0..).filter_map(|(keys, run)| Some(Reverse((keys.next()?, run))));
+    let (mut heads, mut last) = (BinaryHeap::from_iter(firsts), None);
+
+    while let Some(mut lowest) = heads.peek_mut() {
+        let Reverse((key, run)) = *lowest;
+        steps.push(Step { run, is_repeated: last.replace(key) == Some(key) });
+        match runs[run as usize].next() {
+            Some(next) => *lowest = Reverse((next, run)),
+            None => _ = PeekMut::pop(lowest),
         }
-        Some((key, run, index))
-    })
+    }
+    steps
+}
+
+fn move_runs<K: Ord + Counted, V>(
+    mut runs: Vec<impl Iterator<Item = (K, Arc<V>)>>,
+    steps: Vec<Step>,
+    map: &mut Map<K, V>,
+    merge: Merge<V>,
+) {
+    let mut steps = steps.into_iter().peekable();
+    let mut take = |step: Step| runs[step.run as usize].next().expect("each step has an entry");
+
+    if !map.is_empty() {
+        for (key, value) in steps.map(take) {
+            match map.0.get_mut(&key) {
+                Some(earlier) => merge(earlier, value),
+                None => drop(map.0.insert(key, value)),
+            }
+        }
+        return;
+    }
+    map.0 = Tree::of_sorted(std::iter::from_fn(|| {
+        let (key, mut value) = take(steps.next()?);
+        while let Some(step) = steps.next_if(|step| step.is_repeated) {
+            merge(&mut value, take(step).1);
+        }
+        Some((key, value))
+    }));
+}
+
+impl<V> Default for NewById<V> {
+    fn default() -> Self {
+        NewById(Vec::new())
+    }
 }
 
 impl<K, V> Default for NewEntries<K, V> {
@@ -138,12 +197,6 @@ impl<K, V> Default for NewEntries<K, V> {
 impl<K, V> Default for Run<K, V> {
     fn default() -> Self {
         Run { entries: Vec::new(), keys: SortKeys::default() }
-    }
-}
-
-impl Key for Uuid {
-    fn put_sort_key(&self, out: &mut Vec<u8>) {
-        out.extend_from_slice(&self.0);
     }
 }
 

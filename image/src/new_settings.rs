@@ -2,15 +2,12 @@
 //!
 //! These records only add or replace, and never conflict. So they can wait until a record needs their trees.
 
-use crate::acls::entry_of;
-use crate::hash_index::Entry;
 use crate::image::State;
 use crate::jobs::Jobs;
-use crate::new_entries::NewEntries;
+use crate::new_entries::{NewById, NewEntries};
 use crate::new_topics::NewTopics;
 use crate::security::{Acl, DelegationToken, ScramCredential, ScramUser};
 use crate::settings::{ConfigResource, ConfigValue, Quota, QuotaEntity, Settings};
-use kraftlog_codecs::uuid::Uuid;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
@@ -21,14 +18,12 @@ pub(crate) struct NewSettings {
     pub(crate) quotas: NewEntries<QuotaEntity, Settings<Quota>>,
     pub(crate) credentials: NewEntries<ScramUser, ScramCredential>,
     pub(crate) tokens: NewEntries<Arc<str>, DelegationToken>,
-    pub(crate) acls: NewEntries<Uuid, Acl>,
-    /// One for each ACL.
-    pub(crate) acl_entries: Vec<Entry>,
+    pub(crate) acls: NewById<Acl>,
 }
 
 impl NewSettings {
     pub(crate) fn is_empty(&self) -> bool {
-        let NewSettings { configs, quotas, credentials, tokens, acls, .. } = self;
+        let NewSettings { configs, quotas, credentials, tokens, acls } = self;
         configs.is_empty()
             && quotas.is_empty()
             && credentials.is_empty()
@@ -42,17 +37,11 @@ impl NewSettings {
         self.credentials.append(later.credentials);
         self.tokens.append(later.tokens);
         self.acls.append(later.acls);
-        self.acl_entries.extend(later.acl_entries);
     }
 
     /// Builds all trees, also those of the new topics. Of two values with one key, the later one counts.
     pub(crate) fn move_to(self, state: &mut State, topics: NewTopics, threads: NonZeroUsize) {
-        let NewSettings { configs, quotas, credentials, tokens, acls, acl_entries } = self;
-        let mut replaced_acls = Vec::new();
-        let replace_acl = |id: &Uuid, earlier: &mut Arc<Acl>, later: Arc<Acl>| {
-            replaced_acls.push(entry_of(*id, earlier));
-            *earlier = later;
-        };
+        let NewSettings { configs, quotas, credentials, tokens, acls } = self;
         let topic_count = topics.len();
         let (move_topics, move_names) = topics.moves_to(&mut state.topics);
 
@@ -63,24 +52,16 @@ impl NewSettings {
         jobs.add(quotas.len(), || quotas.move_to(&mut state.quotas, add_all));
         jobs.add(credentials.len(), || credentials.move_to(&mut state.scram_credentials, replace));
         jobs.add(tokens.len(), || tokens.move_to(&mut state.delegation_tokens, replace));
-        jobs.add(acls.len(), || acls.move_to(&mut state.acls.by_id, replace_acl));
-        jobs.add(acl_entries.len(), || state.acls.ids.insert_all(acl_entries));
+        jobs.add(acls.len(), || acls.move_to(&mut state.acls, replace));
         jobs.run(threads);
-
-        // The index also got the ACLs that later ones have replaced.
-        for entry in replaced_acls {
-            if state.acls.by_id.get(&entry.id).is_some_and(|acl| entry_of(entry.id, acl) != entry) {
-                state.acls.ids.remove(entry);
-            }
-        }
     }
 }
 
-fn replace<K, V>(_: &K, earlier: &mut Arc<V>, later: Arc<V>) {
+fn replace<V>(earlier: &mut Arc<V>, later: Arc<V>) {
     *earlier = later;
 }
 
-fn add_all<K, V: Clone>(_: &K, earlier: &mut Arc<Settings<V>>, later: Arc<Settings<V>>) {
+fn add_all<V: Clone>(earlier: &mut Arc<Settings<V>>, later: Arc<Settings<V>>) {
     let earlier = Arc::make_mut(earlier);
     later.0.iter().for_each(|(name, value)| drop(earlier.0.insert(Arc::clone(name), Arc::clone(value))));
 }

@@ -1,6 +1,9 @@
 //! ACLs, SCRAM credentials, and delegation tokens.
 
+use crate::map::compare_shared;
+use crate::tree::Counted;
 use kraftlog_codecs::metadata::{AccessControlEntryRecord, DelegationTokenRecord, UserScramCredentialRecord};
+use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;
 
@@ -25,7 +28,7 @@ pub struct Acl {
 }
 
 /// What a SCRAM credential belongs to.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct ScramUser {
     /// 1 SCRAM-SHA-256, 2 SCRAM-SHA-512.
     pub mechanism: i8,
@@ -101,6 +104,24 @@ impl Acl {
 impl ScramUser {
     pub(crate) fn of(record: &UserScramCredentialRecord<'_>) -> ScramUser {
         ScramUser { mechanism: record.mechanism, name: record.name.into() }
+    }
+}
+
+impl Ord for ScramUser {
+    fn cmp(&self, other: &ScramUser) -> Ordering {
+        self.mechanism.cmp(&other.mechanism).then_with(|| compare_shared(&self.name, &other.name))
+    }
+}
+
+impl PartialOrd for ScramUser {
+    fn partial_cmp(&self, other: &ScramUser) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Counted for ScramUser {
+    fn touch_count(&self) -> usize {
+        self.name.touch_count()
     }
 }
 

@@ -1,8 +1,10 @@
 //! Keys and values of dynamic configs and client quotas.
 
-use crate::map::{Map, sort_and_keep_last};
+use crate::map::{Map, compare_shared, sort_and_keep_last};
+use crate::tree::Counted;
 use kraftlog_codecs::metadata::{ClientQuotaRecord, ConfigRecord};
 use std::borrow::Cow;
+use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;
 
@@ -13,7 +15,7 @@ pub(crate) const TOPIC: i8 = ConfigRecord::TOPIC;
 pub type Settings<V> = Map<Arc<str>, V>;
 
 /// What a config belongs to.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct ConfigResource {
     /// 2 topic, 4 broker, 8 broker logger, 16 client metrics, 32 group.
     pub resource_type: i8,
@@ -26,7 +28,7 @@ pub struct ConfigResource {
 pub struct ConfigValue(pub(crate) Box<str>);
 
 /// The clients that a quota is for.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct QuotaEntity(Arc<[EntityPart]>);
 
 /// A type and a name. The types that Kafka knows need no memory.
@@ -72,6 +74,24 @@ impl ConfigResource {
     }
 }
 
+impl Ord for ConfigResource {
+    fn cmp(&self, other: &ConfigResource) -> Ordering {
+        self.resource_type.cmp(&other.resource_type).then_with(|| compare_shared(&self.name, &other.name))
+    }
+}
+
+impl PartialOrd for ConfigResource {
+    fn partial_cmp(&self, other: &ConfigResource) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Counted for ConfigResource {
+    fn touch_count(&self) -> usize {
+        self.name.touch_count()
+    }
+}
+
 impl ConfigValue {
     /// The text.
     pub fn as_str(&self) -> &str {
@@ -111,6 +131,24 @@ impl QuotaEntity {
 
     pub(crate) fn of(record: &ClientQuotaRecord<'_>) -> QuotaEntity {
         QuotaEntity::new(record.entity.iter().map(|part| (part.entity_type, part.entity_name)))
+    }
+}
+
+impl Ord for QuotaEntity {
+    fn cmp(&self, other: &QuotaEntity) -> Ordering {
+        compare_shared(&self.0, &other.0)
+    }
+}
+
+impl PartialOrd for QuotaEntity {
+    fn partial_cmp(&self, other: &QuotaEntity) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Counted for QuotaEntity {
+    fn touch_count(&self) -> usize {
+        self.0.touch_count()
     }
 }
 

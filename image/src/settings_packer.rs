@@ -1,9 +1,7 @@
 //! Packs the configs, quotas, ACLs, users, and tokens of a batch of a snapshot.
 
-use crate::acls::entry_of;
-use crate::hash_index::Entry;
 use crate::incomplete::Missing;
-use crate::new_entries::Run;
+use crate::new_entries::{NewById, Run};
 use crate::new_settings::NewSettings;
 use crate::security::{Acl, DelegationToken, ScramCredential, ScramUser};
 use crate::set_packer::SetPacker;
@@ -25,8 +23,7 @@ pub(crate) struct SettingsPacker {
     entity: Vec<u8>,
     credentials: Run<ScramUser, ScramCredential>,
     tokens: Run<Arc<str>, DelegationToken>,
-    acls: Run<Uuid, Acl>,
-    acl_entries: Vec<Entry>,
+    acls: Vec<(Uuid, Arc<Acl>)>,
     acl_texts: Shared<str, SHARED_ACL_TEXTS_MAX>,
 }
 
@@ -55,8 +52,7 @@ impl SettingsPacker {
             }
             R::AccessControlEntry(record) if record.unknown_tags.is_empty() => {
                 let acl = Acl::of(record, |text| self.acl_texts.text(text));
-                self.acl_entries.push(entry_of(record.id, &acl));
-                self.acls.push(record.id, Arc::new(acl));
+                self.acls.push((record.id, Arc::new(acl)));
             }
             R::UserScramCredential(record) if record.unknown_tags.is_empty() => {
                 self.credentials.push(ScramUser::of(record), Arc::new(ScramCredential::of(record)));
@@ -77,8 +73,7 @@ impl SettingsPacker {
             quotas: self.quotas.take_sorted(),
             credentials: self.credentials.take_sorted(),
             tokens: self.tokens.take_sorted(),
-            acls: self.acls.take_sorted(),
-            acl_entries: std::mem::take(&mut self.acl_entries),
+            acls: NewById::of(std::mem::take(&mut self.acls)),
         })
     }
 }

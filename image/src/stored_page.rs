@@ -3,7 +3,7 @@
 
 use crate::page::Page;
 use crate::prefetch::{touch_bytes, touch_each_line};
-use crate::tree::Value;
+use crate::tree::Counted;
 use kraftlog_codecs::metadata::CodeReader;
 use triomphe::{Arc, HeaderSlice};
 
@@ -93,7 +93,7 @@ impl<E: Clone> StoredPage<E> {
     }
 }
 
-impl Value for StoredPage {
+impl Counted for StoredPage {
     fn touch_count(&self) -> usize {
         StoredPage::touch_count(self)
     }

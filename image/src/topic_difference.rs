@@ -84,5 +84,10 @@ fn unpack_both(pages: Change<Page<'_>>, id: i32) -> Box<Change<Partition<'_>>> {
     {
         return Box::new(Change { before: Some(before), after: Some(after) });
     }
+    if let (None, Some(after)) = (pages.before, pages.after)
+        && let Some(after) = after.get_short(id)
+    {
+        return Box::new(Change { before: None, after: Some(after) });
+    }
     Box::new(pages.and_then(|page| page.get(id)))
 }

@@ -6,6 +6,7 @@
 //!   child, which is that of the branch itself; in the first branch of a level, it has no meaning.
 
 use crate::prefetch::touch_all;
+use kraftlog_codecs::uuid::Uuid;
 use std::borrow::Borrow;
 use std::slice;
 use std::sync::Arc;
@@ -35,15 +36,19 @@ pub(crate) struct Iter<'a, K, V> {
     branches: Vec<slice::Iter<'a, Child<K, V>>>,
 }
 
-/// A value of a tree. It is usually a counted reference.
-pub(crate) trait Value: Clone {
+/// A key or a value of a tree. It may have a counted reference.
+pub(crate) trait Counted: Clone {
     /// For [`prefetch`](crate::prefetch): what a clone will change.
     fn touch_count(&self) -> usize {
         0
     }
 }
 
-impl<T> Value for Arc<T> {
+impl Counted for i32 {}
+
+impl Counted for Uuid {}
+
+impl<T: ?Sized> Counted for Arc<T> {
     fn touch_count(&self) -> usize {
         Arc::strong_count(self)
     }
@@ -76,7 +81,7 @@ impl<K, V> Tree<K, V> {
     }
 }
 
-impl<K: Ord + Clone, V: Value> Tree<K, V> {
+impl<K: Ord + Counted, V: Counted> Tree<K, V> {
     /// Copies the path to the key, also if there is no such entry.
     pub(crate) fn get_mut(&mut self, key: &K) -> Option<&mut V> {
         let mut node = self.0.as_mut()?;
@@ -163,7 +168,7 @@ impl<K, V> Node<K, V> {
     }
 }
 
-impl<K: Ord + Clone, V: Value> Node<K, V> {
+impl<K: Ord + Counted, V: Counted> Node<K, V> {
     /// Returns the value that the key had. The node may be too wide afterwards.
     fn insert(&mut self, key: K, value: V) -> Option<V> {
         match self {
@@ -319,12 +324,14 @@ fn nodes_of<K: Clone, V, T>(
 
 /// Copies the node if another tree has it, too.
 #[inline(always)]
-fn own<K: Clone, V: Value>(node: &mut Arc<Node<K, V>>) -> &mut Node<K, V> {
+fn own<K: Counted, V: Counted>(node: &mut Arc<Node<K, V>>) -> &mut Node<K, V> {
     if Arc::strong_count(node) > 1 {
         // Each clone increments a count, and would wait for one after the other.
         match &**node {
-            Node::Leaf(entries) => touch_all(entries, |(_, value)| value.touch_count()),
-            Node::Branch { children, .. } => touch_all(children, |(_, child)| child.touch_count()),
+            Node::Leaf(entries) => touch_all(entries, |(key, value)| key.touch_count() ^ value.touch_count()),
+            Node::Branch { children, .. } => {
+                touch_all(children, |(key, child)| key.touch_count() ^ child.touch_count())
+            }
         }
     }
     Arc::make_mut(node)

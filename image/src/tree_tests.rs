@@ -1,13 +1,15 @@
 //! The tree and the order of names against the collections of std.
 
 use crate::name_order::name_order;
-use crate::tree::{Node, Tree, Value, WIDTH, WIDTH_MIN};
+use crate::tree::{self, Node, Tree, WIDTH, WIDTH_MIN};
 use crate::tree_difference::differences;
 use fastrand::Rng;
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 
-impl Value for u8 {}
+impl tree::Counted for u8 {}
+impl tree::Counted for u16 {}
+impl tree::Counted for usize {}
 
 /// Returns the depth.
 fn check(node: &Node<u16, u8>, is_root: bool, is_first: bool) -> usize {
@@ -71,7 +73,7 @@ fn the_difference_after_one_change_compares_few_values() {
     thread_local!(static COMPARED: Cell<usize> = const { Cell::new(0) });
     #[derive(Clone)]
     struct Counted;
-    impl Value for Counted {}
+    impl tree::Counted for Counted {}
     impl PartialEq for Counted {
         fn eq(&self, _: &Counted) -> bool {
             COMPARED.set(COMPARED.get() + 1);

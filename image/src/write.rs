@@ -6,7 +6,7 @@
 //! The state of a migration from ZooKeeper is written, because a controller of Kafka 3.9 with migration settings needs it to
 //! start. Image and snapshot drop only "none", and from metadata.version 4.0 on also "finished".
 
-use crate::image::Image;
+use crate::image::{Image, prefetched_acls};
 use crate::incomplete::Incomplete;
 use crate::loss::{Loss, Target};
 use crate::prefetch::{prefetched, touch_bytes};
@@ -95,9 +95,6 @@ impl Image {
         let target = Target::new(self, version);
         let if_kept = |kind, group| if target.keeps(kind) { group } else { each([], |(), _, _| {}) };
         let configs = prefetched(self.configs().iter(), |(resource, _)| touch_bytes(&*resource.name));
-        let acls = prefetched(self.acls().iter(), |(_, acl)| {
-            touch_bytes(&acl.resource_name) ^ touch_bytes(&*acl.host)
-        });
         let groups = [
             each([version.0], |level, _, out| records::feature(METADATA_VERSION, level, out)),
             each(self.features().iter(), |(name, level), _, out| records::feature(name, *level, out)),
@@ -116,7 +113,7 @@ impl Image {
                 records::quota(entity, quota, lists, out)
             }),
             each(self.next_producer_id(), |id, _, out| records::producer_ids(id, out)),
-            each(acls, |acl, _, out| records::acl(acl, out)),
+            each(prefetched_acls(self), |acl, _, out| records::acl(acl, out)),
             if_kept(
                 Loss::ScramCredentials,
                 each(self.scram_credentials().iter(), |one, _, out| records::credential(one, out)),

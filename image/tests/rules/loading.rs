@@ -3,8 +3,7 @@
 use crate::support::*;
 use fastrand::Rng;
 use kraftlog_codecs::batch::Batch;
-use kraftlog_codecs::metadata::{AccessControlEntryRecord, ArrayBuf, EntityData};
-use kraftlog_image::internal::equal_acl;
+use kraftlog_codecs::metadata::{ArrayBuf, EntityData};
 use kraftlog_image::{Conflict, Image, Incomplete, ReplayError, SnapshotLoader};
 use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
@@ -81,13 +80,6 @@ fn snapshot(rng: &mut Rng, odd: u32) -> Vec<Vec<u8>> {
 fn result(loader: SnapshotLoader, threads: usize) -> Result<(Option<Incomplete>, usize, Image), ReplayError> {
     let image = loader.finish_with_threads(NonZeroUsize::new(threads).unwrap())?;
     assert!(image.topics().iter().all(|topic| image.topics().by_name(topic.name()) == Some(topic)));
-
-    for number in 0..20 {
-        let resource_name = &format!("t{number}");
-        let found = equal_acl(&image, &AccessControlEntryRecord { resource_name, ..Default::default() });
-        let lowest = image.acls().iter().find(|(_, acl)| acl.resource_name == *resource_name);
-        assert_eq!(found, lowest.map(|(id, _)| *id));
-    }
     Ok((image.incomplete(), image.topics().partition_count(), image))
 }
 

@@ -138,14 +138,6 @@ fn a_new_topic_copies_nothing_that_only_the_editor_has() {
 }
 
 #[test]
-fn one_more_of_many_equal_acls_does_not_copy_the_others() {
-    let acl = |number| record!(AccessControlEntryRecord, id: id(number));
-    let mut replayer = Replayer::new(loaded((0..20_000).map(acl)));
-    let bytes = measure(|| apply(&mut replayer, &[acl(20_000)]).unwrap()).bytes_total;
-    assert!(bytes < 32 << 10, "{bytes}");
-}
-
-#[test]
 fn staged_changes_of_one_page_copy_it_once() {
     let before = with_partitions(1, 64);
     let mut replayer = Replayer::new(before.clone());

@@ -31,7 +31,7 @@ const LAYERS: [(&str, &[&str]); 9] = [
         "image",
         &[
             "error group prefetch jobs shared name_order tree tree_difference map trie trie_difference hash_index",
-            "replica_codes partition entry page stored_page page_editor page_difference topics topic_difference settings security acls nodes incomplete",
+            "replica_codes partition entry page stored_page page_editor page_difference topics topic_difference settings security nodes incomplete",
             "image difference broker_partitions event loss effects",
             "new_topics new_entries new_settings topic_editor unchecked_topics waiting_changes set_packer settings_packer pack draft records undo",
             "replay load write journal editor",

@@ -14,7 +14,6 @@ use kraftlog_codecs::metadata::{
     AccessControlEntryRecord, Array, ConfigRecord, FeatureLevelRecord, MetadataRecord,
 };
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_image::internal::equal_acl;
 use kraftlog_image::{Image, REPLICAS_MAX, ScramUser};
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -104,7 +103,7 @@ pub(super) fn check(image: &Image, owners: &Owners, record: &MetadataRecord<'_>)
             let next = record.next_producer_id;
             require!(next > last, "next_producer_id is {next}, but must be above {last}");
         }
-        R::AccessControlEntry(record) => check_acl(image, record)?,
+        R::AccessControlEntry(record) => check_acl(image, owners, record)?,
         R::UserScramCredential(record) => check_range("mechanism", record.mechanism, 1..=2)?,
         R::RemoveUserScramCredential(record) => {
             let user = ScramUser { mechanism: record.mechanism, name: record.name.into() };
@@ -184,7 +183,7 @@ fn check_members(isr: Option<Array<'_, i32>>, eligible: Option<Array<'_, i32>>) 
     Ok(())
 }
 
-fn check_acl(image: &Image, record: &AccessControlEntryRecord<'_>) -> Verdict {
+fn check_acl(image: &Image, owners: &Owners, record: &AccessControlEntryRecord<'_>) -> Verdict {
     // Kafka reads all unknown numbers as one value, so different ACLs would be equal for it. The lower numbers are only for filters.
     check_range("resource_type", record.resource_type, 2..=7)?;
     check_range("pattern_type", record.pattern_type, 3..=4)?;
@@ -193,7 +192,7 @@ fn check_acl(image: &Image, record: &AccessControlEntryRecord<'_>) -> Verdict {
     check_principal("the principal", record.principal)?;
 
     require!(image.acls().get(&record.id).is_none(), "an ACL with id {} exists", record.id);
-    equal_acl(image, record).map_or(Ok(()), |id| Err(format!("an equal ACL exists, with id {id}")))
+    owners.equal_acl(image, record).map_or(Ok(()), |id| Err(format!("an equal ACL exists, with id {id}")))
 }
 
 fn check_principal(field: &str, principal: &str) -> Verdict {
