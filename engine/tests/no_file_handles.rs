@@ -4,12 +4,14 @@
 #![cfg(target_os = "linux")]
 #![expect(clippy::unwrap_used, reason = "a test fails with a panic")]
 
+use kraftlog::io::rt::block_on;
 use kraftlog::io::{BackendChoice, ThreadRt};
 use kraftlog::node::{Node, NodeConfig, StartOptions};
 use kraftlog::{AppendError, Epoch, ErrorKind, LogConfig, MetadataDir, MetadataLog, Offset};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::fs::File;
+use std::path::PathBuf;
 use std::sync::Mutex;
 
 /// A `NoOpRecord`.
@@ -124,7 +126,7 @@ fn a_start_and_an_open_need_few_handles_although_their_work_runs_together() {
 }
 
 #[test]
-fn small_reads_of_many_logs_keep_few_handles_and_give_them_back_for_a_read() {
+fn small_reads_of_many_logs_keep_few_handles_and_give_them_back_for_an_append() {
     const LOGS: usize = 4;
     const SEGMENTS: i64 = 20;
     let _one_by_one = LIMIT.lock().unwrap();
@@ -151,8 +153,9 @@ fn small_reads_of_many_logs_keep_few_handles_and_give_them_back_for_a_read() {
     let kept = free_before - handles.len();
     assert!(kept <= 4 * LOGS + 256 / 16, "{kept} handles");
 
-    // Without `RWF_NOWAIT`, the first log has none to give back.
+    // The first log has all that are kept, and without `RWF_NOWAIT` there are none.
     if kept > 4 * LOGS {
+        append(&logs[LOGS - 1]).unwrap();
         assert_eq!(read(&logs[0], SEGMENTS).unwrap().start, Offset(SEGMENTS));
     }
     drop(handles);
@@ -160,6 +163,27 @@ fn small_reads_of_many_logs_keep_few_handles_and_give_them_back_for_a_read() {
         log.close_blocking().unwrap();
     }
     setrlimit(Resource::Nofile, limits).unwrap();
+}
+
+// On a full disk, the append directly after `free_before` could find no space.
+#[test]
+fn no_removed_segment_is_open_when_free_before_returns() {
+    let _one_by_one = LIMIT.lock().unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let mut config = LogConfig::for_own_records();
+    (config.segment_bytes_max, config.tail_cache_bytes_max) = (100, 0);
+    let (log, _) = block_on(MetadataLog::open_alone(dir.path(), config)).unwrap();
+
+    for offset in (0..40).map(Offset) {
+        log.append_records_and_wait(log.last_epoch(), ["record"]).unwrap();
+        log.read_blocking(offset, kraftlog::Isolation::Uncommitted, 1).unwrap();
+    }
+    block_on(log.free_before(Offset(39))).unwrap();
+
+    let open = std::fs::read_dir("/proc/self/fd").unwrap().filter_map(|fd| fd.ok()?.path().read_link().ok());
+    let removed = open.filter(|file| file.starts_with(dir.path()) && !file.exists());
+    assert_eq!(Vec::from_iter(removed), Vec::<PathBuf>::new());
+    log.close_blocking().unwrap();
 }
 
 /// With `uring`, the kind was `Unsupported`. And each directory that a start could not read or lock was offline.

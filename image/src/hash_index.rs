@@ -88,9 +88,9 @@ impl HashIndex {
         self.0 = Node::build(&entries, 0);
     }
 
-    /// An entry that does not exist changes nothing.
-    pub(crate) fn remove(&mut self, entry: Entry) {
-        self.0.remove(entry, 0);
+    /// Returns false if the entry does not exist.
+    pub(crate) fn remove(&mut self, entry: Entry) -> bool {
+        self.0.remove(entry, 0)
     }
 }
 
@@ -139,20 +139,21 @@ impl Node {
         *self = Node::build(&new[..=old.len()], depth);
     }
 
-    fn remove(&mut self, entry: Entry, depth: u32) {
+    fn remove(&mut self, entry: Entry, depth: u32) -> bool {
         let old = match self {
             Node::Empty => &[][..],
             Node::Bucket(entries) => entries,
             Node::Branch(children) => {
-                own(children)[entry.digit(depth)].remove(entry, depth + 1);
+                let is_removed = own(children)[entry.digit(depth)].remove(entry, depth + 1);
                 if children.iter().all(|child| matches!(child, Node::Empty)) {
                     *self = Node::Empty;
                 }
-                return;
+                return is_removed;
             }
         };
-        let Ok(index) = old.binary_search(&entry) else { return };
+        let Ok(index) = old.binary_search(&entry) else { return false };
         *self = Node::build(&[&old[..index], &old[index + 1..]].concat(), depth);
+        true
     }
 
     /// For [`prefetch`](crate::prefetch): what a clone will change.

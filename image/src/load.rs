@@ -66,7 +66,7 @@ impl SnapshotLoader {
     /// Applies the next batch. Of control batches, only the time in the snapshot header is used.
     ///
     /// # Errors
-    /// [`ReplayError`]. The snapshot has no image then. A topic whose id or name exists may be reported by a later call.
+    /// [`ReplayError`]. The snapshot has no image then. A repeated topic id or name may be reported only by `finish`.
     pub fn apply_batch(&mut self, batch: &Batch<'_>) -> Result<(), ReplayError> {
         let packed = self.packer.get_or_insert_with(|| BatchPacker::new(&self.table)).pack(batch);
         self.apply_packed(packed)

@@ -1,10 +1,10 @@
 //! Packs the consecutive configs of one resource, or quotas of one entity. Most owners in a cluster have the same few settings, so
 //! equal sets share one map, and other sets share names and values.
 
+use crate::interner::Shared;
 use crate::map::{Map, sort_and_keep_last};
 use crate::new_entries::{Key, NewEntries, Run};
 use crate::settings::{ConfigValue, Quota, Settings};
-use crate::shared::Shared;
 use crate::tree::Tree;
 use std::sync::Arc;
 

@@ -1,12 +1,12 @@
 //! Packs the configs, quotas, ACLs, users, and tokens of a batch of a snapshot.
 
 use crate::incomplete::Missing;
+use crate::interner::Shared;
 use crate::new_entries::{NewById, Run};
 use crate::new_settings::NewSettings;
 use crate::security::{Acl, DelegationToken, ScramCredential, ScramUser};
 use crate::set_packer::SetPacker;
 use crate::settings::{ConfigResource, ConfigValue, Quota, QuotaEntity};
-use crate::shared::Shared;
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::uuid::Uuid;
 use std::sync::Arc;

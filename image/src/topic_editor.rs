@@ -68,7 +68,8 @@ impl TopicEditor {
     pub(crate) fn remove(&mut self, topics: &mut Topics, id: Uuid) -> Result<Topic, Conflict> {
         self.flush(topics);
         let topic = topics.by_id.remove(id).ok_or(Conflict::UnknownTopic(id))?;
-        topics.ids.remove(Entry::new(hash_of(topic.name_bytes()), id));
+        let was_indexed = topics.ids.remove(Entry::new(hash_of(topic.name_bytes()), id));
+        assert!(was_indexed, "the index of names lacks the topic {id}");
         topics.partition_count -= topic.partition_count();
         Ok(topic)
     }

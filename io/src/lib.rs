@@ -67,6 +67,9 @@ pub mod error;
 #[cfg(unix)]
 pub mod heap;
 #[cfg(unix)]
+#[doc(hidden)]
+pub mod kept_files;
+#[cfg(unix)]
 pub mod lock;
 #[cfg(unix)]
 pub mod probe;

@@ -2,7 +2,7 @@
 //!
 //! Invariant: the vector contains its old bytes, then space for a header, then complete records. A
 //! record that is refused changes nothing. If a builder is dropped before [`BatchBuilder::finish`]
-//! or [`BatchBuilder::pause`], the vector has its old bytes again.
+//! or `pause`, the vector has its old bytes again.
 
 use super::header::{Attributes, BATCH_BYTES_MAX, BatchHeader, FixedPut, HEADER_BYTES, LENGTH_OVERHEAD};
 use super::records::CONTROL_KEY_BYTES_MIN;
@@ -129,6 +129,7 @@ impl<'b> BatchBuilder<'b> {
     ///
     /// # Panics
     /// If `buf` is shorter than the batch.
+    #[doc(hidden)]
     pub fn resume(buf: &'b mut Vec<u8>, header: &BatchHeader) -> BatchBuilder<'b> {
         let Some(start) = buf.len().checked_sub(header.size()) else {
             panic!("a batch of {} bytes in a vector of {}", header.size(), buf.len());
@@ -258,6 +259,7 @@ impl<'b> BatchBuilder<'b> {
     ///
     /// # Panics
     /// As [`finish`](BatchBuilder::finish).
+    #[doc(hidden)]
     pub fn pause(mut self) -> BatchHeader {
         self.finished = true;
         self.header()

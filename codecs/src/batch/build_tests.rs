@@ -253,3 +253,20 @@ fn any_size_limit_is_accepted() {
     builder.finish();
     assert_eq!(Batch::check(&out).unwrap().records().unwrap().count(), 1);
 }
+
+#[test]
+fn a_batch_that_is_paused_after_each_record_has_the_same_bytes() {
+    let (mut at_once, mut paused) = (vec![9; 3], vec![9; 3]);
+    let mut builder = BatchBuilder::new(&mut at_once, BatchOptions::data(5, 2, TIME));
+    (1..=100).for_each(|len| builder.append(None, &vec![7; len]).unwrap());
+    let expected = builder.finish();
+
+    let mut builder = BatchBuilder::new(&mut paused, BatchOptions::data(5, 2, TIME));
+    for len in 1..=100 {
+        builder.append(None, &vec![7; len]).unwrap();
+        let header = builder.pause();
+        builder = BatchBuilder::resume(&mut paused, &header);
+    }
+    assert_eq!(builder.finish(), expected);
+    assert_eq!(paused, at_once);
+}

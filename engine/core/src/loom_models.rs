@@ -533,7 +533,7 @@ fn a_caller_that_waits_for_its_turn_gets_it_when_the_one_before_it_leaves_the_li
             let budget = Arc::clone(&budget);
             thread::spawn(move || {
                 let mut turn = budget.turn();
-                block_on(turn.is_first());
+                block_on(turn.until_first());
                 block_on(turn.take(2)).bytes()
             })
         };

@@ -146,3 +146,41 @@ fn the_other_records_and_later_single_records_have_their_offsets() {
     loader.apply_packed(packed).unwrap();
     assert_eq!(loader.apply_record(&[]).unwrap_err().offset, 15);
 }
+
+/// The index has 32 bits of each hash, so about ten pairs of these names collide.
+#[test]
+fn topics_whose_names_have_the_same_hash_are_told_apart() {
+    let records = Vec::from_iter((0..300_000).map(topic));
+    let mut loader = SnapshotLoader::new(100, EPOCH);
+    for (part, base) in records.chunks(5000).zip((0..).step_by(5000)) {
+        loader.apply_batch(&Batch::check(&batch(base, part)).unwrap()).unwrap();
+    }
+
+    let image = loader.finish().unwrap();
+    let topics = image.topics();
+    assert!(topics.iter().all(|topic| topics.by_name(topic.name()).unwrap().id() == topic.id()));
+}
+
+#[test]
+fn changed_bytes_give_the_same_image_or_error_in_batches_as_one_by_one() {
+    for seed in 0..300 {
+        let rng = &mut Rng::with_seed(seed);
+        let mut records = snapshot(rng, [0, 0, 5][seed as usize % 3]);
+        records.truncate(80);
+        for _ in 0..rng.usize(1..4) {
+            let record = rng.usize(..records.len());
+            let byte = rng.usize(..records[record].len());
+            records[record][byte] = [0, 1, 2, 127, 128, 255, rng.u8(..)][rng.usize(..7)];
+        }
+
+        // The first error comes again from `finish`.
+        let mut one_by_one = SnapshotLoader::new(100, EPOCH);
+        let _ = records.iter().try_for_each(|record| one_by_one.apply_record(record));
+
+        let (mut in_batches, size) = (SnapshotLoader::new(100, EPOCH), rng.usize(1..50));
+        for (part, base) in records.chunks(size).zip((0..).step_by(size)) {
+            let _ = in_batches.apply_batch(&Batch::check(&batch(base, part)).unwrap());
+        }
+        assert_eq!(in_batches.finish(), one_by_one.finish(), "seed {seed}");
+    }
+}

@@ -5,7 +5,7 @@
 use super::plain;
 use crate::buf::reserve;
 use bytes::BytesMut;
-use rustix::fd::BorrowedFd;
+use rustix::fd::{AsRawFd, BorrowedFd};
 use rustix::process::{Resource, getrlimit};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -38,7 +38,7 @@ impl CachedReads {
     }
 
     pub(super) fn may_stay_open(&self, fd: BorrowedFd<'_>) -> bool {
-        *self.is_kept.get_or_init(|| self.are_supported(fd) && count_if_below_limit())
+        *self.is_kept.get_or_init(|| self.are_supported(fd) && count_if_below_limit(fd))
     }
 
     /// FUSE, for example, refuses the flag, and does not ask its server for that.
@@ -59,10 +59,14 @@ impl Drop for CachedReads {
     }
 }
 
-fn count_if_below_limit() -> bool {
+fn count_if_below_limit(fd: BorrowedFd<'_>) -> bool {
     let handles_max = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
     let kept_max = KEPT_MAX.min(handles_max / HANDLES_FOR_EACH_KEPT);
 
+    // A new handle gets the lowest free number. So a high one shows that the process has few left.
+    if u64::from(fd.as_raw_fd().cast_unsigned()) > handles_max / 2 {
+        return false;
+    }
     KEPT.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |kept| (kept < kept_max).then_some(kept + 1))
         .is_ok()
 }

@@ -6,6 +6,7 @@ use super::plain;
 use super::route::{Kind, Route, blocking, failed, or_plain};
 use crate::disk::{Entry, OpenHow};
 use crate::error::{Op, Result};
+use crate::kept_files;
 use crate::uring::call::{Answer, Call, Value};
 use rustix::fs::OFlags;
 use std::ffi::CString;
@@ -32,15 +33,19 @@ pub(super) async fn open_dir(route: &Route, dir: &Path) -> Result<Handle> {
 
 async fn open_with(route: &Route, path: &Path, flags: OFlags, mode: u32) -> io::Result<Handle> {
     let flags = flags | OFlags::CLOEXEC;
-    let file = match through_ring(route, || Some(Call::Open { path: c_path(path)?, flags, mode }))
-        .await
-        .transpose()?
+    let open = || plain::open(path, flags, mode);
+    let mut opened = match through_ring(route, || Some(Call::Open { path: c_path(path)?, flags, mode })).await
     {
-        Some(Value::Opened(file)) => file,
-        Some(_) => unreachable!("an open returns a file"),
-        None => blocking(|| plain::open(path, flags, mode)).await?,
+        Some(Ok(Value::Opened(file))) => Ok(file),
+        Some(Ok(_)) => unreachable!("an open returns a file"),
+        Some(Err(cause)) => Err(cause),
+        None => blocking(open).await,
     };
-    Ok(Handle::new(file, path, route))
+
+    if opened.as_ref().is_err_and(kept_files::lacks_handles) {
+        opened = blocking(|| kept_files::after_closing(open)).await;
+    }
+    Ok(Handle::new(opened?, path, route))
 }
 
 pub(super) async fn stat(route: &Route, path: &Path) -> Result<Option<Entry>> {

@@ -3,6 +3,7 @@
 use crate::buf::append_with;
 use crate::disk::{Entry, EntryKind};
 use crate::error::{IoError, Op, Result};
+use crate::kept_files;
 use bytes::{Bytes, BytesMut};
 use rustix::fd::BorrowedFd;
 use rustix::fs::{Mode, OFlags, RawMode};
@@ -21,7 +22,11 @@ pub(super) fn open(path: &Path, flags: OFlags, mode: u32) -> io::Result<File> {
 pub(super) fn list(dir: &Path) -> Result<Vec<Entry>> {
     let failed = |e| IoError::new(Op::List, dir, e);
     let mut entries = Vec::new();
-    for entry in fs::read_dir(dir).map_err(failed)? {
+    let listing = match fs::read_dir(dir) {
+        Err(error) if kept_files::lacks_handles(&error) => kept_files::after_closing(|| fs::read_dir(dir)),
+        listing => listing,
+    };
+    for entry in listing.map_err(failed)? {
         let entry = entry.map_err(failed)?;
         let Ok(name) = entry.file_name().into_string() else { continue };
         let meta = match entry.metadata() {

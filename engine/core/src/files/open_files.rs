@@ -1,8 +1,9 @@
 //! The files that a lane keeps open between reads. Reads that run together share them.
 //!
-//! Other threads may borrow a file, but never own it. So only the lane closes one, which can wait for the disk.
+//! Other threads may borrow a file, but never own it. So only a lane closes one, which can wait for the disk.
 
-use kraftlog_io::{Disk, File, IoError, IoErrorKind, OpenHow};
+use kraftlog_io::kept_files::Keeper;
+use kraftlog_io::{Disk, File, IoError, OpenHow};
 use parking_lot::RwLock;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -11,7 +12,7 @@ use std::sync::Arc;
 pub(crate) struct OpenFiles<K> {
     /// The limit for the files that are not kept for cached reads.
     files_max: usize,
-    /// The oldest first. Only the lane ever waits for this lock.
+    /// The oldest first. Only lanes ever wait for this lock.
     files: RwLock<Vec<OpenFile<K>>>,
 }
 
@@ -47,15 +48,7 @@ impl<K: PartialEq> OpenFiles<K> {
             return Ok(file);
         }
 
-        let path = path();
-        let file = match disk.open(&path, OpenHow::Read).await {
-            Err(error)
-                if error.kind() == IoErrorKind::TooManyOpenFiles && self.close(|open| open.is_kept) > 0 =>
-            {
-                disk.open(&path, OpenHow::Read).await?
-            }
-            opened => opened?,
-        };
+        let file = disk.open(&path(), OpenHow::Read).await?;
         // Another read of the group may have opened it meanwhile.
         Ok(self.find(&key).unwrap_or_else(|| self.add(key, file, readers)))
     }
@@ -66,7 +59,7 @@ impl<K: PartialEq> OpenFiles<K> {
         read(&*files.iter().find(|open| open.key == *key)?.file)
     }
 
-    /// For the lane: closes the other files, as soon as none of its reads uses them.
+    /// For any lane: closes the other files, as soon as no read uses them.
     pub(crate) fn retain(&self, stays: impl Fn(&K) -> bool) {
         self.close(|open| !stays(&open.key));
     }
@@ -87,14 +80,20 @@ impl<K: PartialEq> OpenFiles<K> {
         file
     }
 
-    /// Closes the selected files outside of the lock, and returns their number.
-    fn close(&self, is_selected: impl Fn(&OpenFile<K>) -> bool) -> usize {
+    /// Closes the selected files outside of the lock.
+    fn close(&self, is_selected: impl Fn(&OpenFile<K>) -> bool) {
         // The exclusive lock sends callers to the lane, so it is taken only for a change.
         if !self.files.read().iter().any(&is_selected) {
-            return 0;
+            return;
         }
 
         let closed: Vec<_> = self.files.write().extract_if(.., |open| is_selected(open)).collect();
-        closed.len()
+        drop(closed);
+    }
+}
+
+impl<K: PartialEq + Send + Sync> Keeper for OpenFiles<K> {
+    fn close_kept_files(&self) {
+        self.close(|open| open.is_kept);
     }
 }

@@ -22,8 +22,10 @@ use std::sync::Arc;
 /// Segment files that stay open in any case.
 const FILES_MAX: usize = 4;
 
-pub(crate) fn no_open_segments() -> OpenFiles<(SegmentId, u64)> {
-    OpenFiles::new(FILES_MAX)
+pub(crate) fn no_open_segments() -> Arc<OpenFiles<(SegmentId, u64)>> {
+    let files = Arc::new(OpenFiles::new(FILES_MAX));
+    kraftlog_io::kept_files::register(&files);
+    files
 }
 
 /// Serves the read queue until it is closed and empty.
@@ -38,9 +40,7 @@ pub(crate) async fn run(shared: Arc<Shared>, disk: Arc<dyn Disk>) {
             async |op, is_alone| lane.answer(op, is_alone).await,
         )
         .await;
-        // An open file would keep the space of a removed segment.
-        let generation = lane.shared.contents.view().generation;
-        lane.shared.open_segments.retain(|(_, opened_in)| *opened_in == generation);
+        lane.shared.close_old_segments();
     }
 }
 

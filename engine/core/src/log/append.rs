@@ -91,7 +91,9 @@ impl MetadataLog {
     }
 
     /// As [`append_records`](MetadataLog::append_records), but waits for space in the queue instead of failing with
-    /// [`AppendError::QueueFull`]. Returns when the batch is queued. It reads the records only when no earlier call waits.
+    /// [`AppendError::QueueFull`]. Returns when the batch is queued.
+    ///
+    /// Like each append that waits for space, it reads and checks the records only when no earlier call waits.
     ///
     /// # Errors
     /// Those of [`append_records`](MetadataLog::append_records).
@@ -197,7 +199,7 @@ impl MetadataLog {
     ) -> Result<Ticket, E> {
         // Of the callers that wait for space, only the first one has built its batch.
         let mut turn = self.shared().budget.turn();
-        turn.is_first().await;
+        turn.until_first().await;
         let mut batch = self.build(leader.epoch, records)?;
         let share = turn.take(batch.bytes.len()).await;
         self.queue_as_leader(share, leader, &mut batch, allow)

@@ -36,7 +36,7 @@ impl MetadataLog {
         build: impl FnOnce() -> Result<LeaderBatch, AppendError>,
     ) -> Result<Appended, AppendError> {
         let mut turn = self.shared().budget.turn();
-        turn.is_first().await;
+        turn.until_first().await;
         let mut batch = build()?;
         let share = turn.take(batch.bytes.len()).await;
 

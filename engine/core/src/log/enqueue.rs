@@ -7,7 +7,7 @@ use crate::lane::shared::appends::{AppendOp, FirstCall, Kind};
 use crate::lane::shared::ops::LogOp;
 use crate::lane::shared::order::Order;
 #[cfg(feature = "loader")]
-use crate::lane::shared::small_records::SmallRecords;
+use crate::lane::shared::shared_batch::SmallRecords;
 use crate::lane::shared::state::{BorrowedLane, Shared};
 use crate::log::handle::MetadataLog;
 use crate::log::leader_batch::LeaderBatch;

@@ -283,9 +283,11 @@ impl MetadataLog {
         self.ends().start
     }
 
-    /// The next offset to be written. Everything below can be read uncommitted.
+    /// The next offset to be written. Everything below can be read uncommitted, and the last records may not be durable yet.
+    /// In a [fenced](crate::Fenced) log, it is the durable end.
     pub fn end_offset(&self) -> Offset {
-        self.ends().end
+        let ends = self.ends();
+        if ends.is_fenced { ends.durable_end } else { ends.end }
     }
 
     /// Everything below is on stable storage. A leader counts itself in the majority at this offset, not at the log end:
@@ -327,7 +329,8 @@ impl MetadataLog {
     /// the end of this one. [`apply_fetch`](MetadataLog::apply_fetch) takes care of it.
     pub fn update_high_watermark(&self, offset: Offset) -> Offset {
         self.shared().contents.change(|contents| {
-            let end = contents.ends().end;
+            // No other node has the records of a log that is alone.
+            let end = if contents.is_alone { contents.ends().durable_end } else { contents.ends().end };
             contents.quorum_committed(offset.min(end), end);
             contents.ends().high_watermark
         })

@@ -2,7 +2,7 @@
 
 use crate::contents::log::{Contents, Ends};
 use crate::contents::replicas::{Moment, Replicas, voter_of};
-use crate::lane::shared::small_records::SmallRecords;
+use crate::lane::shared::shared_batch::SmallRecords;
 use crate::log::fetch::{FetchAnswer, validate_fetch};
 use crate::log::handle::MetadataLog;
 use crate::log::leader_batch::LeaderBatch;

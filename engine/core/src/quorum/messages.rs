@@ -118,7 +118,7 @@ impl BeginEpochRequest {
 
 /// `ELECTION_NOT_NEEDED`, with which a voter confirms reads. `Ok` would not do: Kafka and kraftlog 0.1.5 also answer
 /// that if they have lost their log.
-pub(super) const CONFIRMED: Refusal = Refusal::Code(84);
+pub(super) const READ_CONFIRMED: Refusal = Refusal::Code(84);
 
 /// Kafka's EndQuorumEpoch request: the sender has resigned. It goes to each of the successors.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -227,7 +227,7 @@ pub struct Answer<R, T = ()> {
     pub epoch: Epoch,
     /// The leader of that epoch, if the node knows it.
     pub leader: Option<NodeId>,
-    /// What was asked for, or why not.
+    /// What was asked for, or why not. The [code](Refusal::code) 84 for a [`BeginEpochRequest`] is no fault: it confirms a read.
     pub result: Result<T, Refusal>,
 }
 
@@ -257,7 +257,7 @@ pub enum Refusal {
     OtherVoter,
     /// `DUPLICATE_VOTER`: the sender has the id of a voter, but it names no directory, or another one has recently fetched.
     DuplicateVoter,
-    /// Any other error code of Kafka. Only [`from_code`](Refusal::from_code) makes it, so that no code has two forms.
+    /// Any other error code of Kafka. Make it with [`from_code`](Refusal::from_code), so that no code has two forms.
     #[non_exhaustive]
     Code(i16),
     /// `REPLICA_NOT_AVAILABLE`: the voter may have lost records, so it neither grants nor denies its vote.

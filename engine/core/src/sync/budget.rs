@@ -138,7 +138,7 @@ pub(crate) struct Turn<'a> {
 impl Turn<'_> {
     /// Waits until no earlier caller waits.
     #[inline]
-    pub(crate) fn is_first(&mut self) -> impl Future<Output = ()> {
+    pub(crate) fn until_first(&mut self) -> impl Future<Output = ()> {
         poll_fn(|context| self.poll(None, context).map(drop))
     }
 

@@ -1,9 +1,9 @@
 //! What fences a log, and what happens to those who wait.
 
 use crate::support::big_batch;
-use crate::support::sim_node::{machine, open, part};
+use crate::support::sim_node::{leader, machine, open, part};
 use kraftlog::snapshot::SnapshotWriteError;
-use kraftlog::{Epoch, ErrorKind, LogConfig, MetadataDir, MetadataLog, Offset, SnapshotId};
+use kraftlog::{Epoch, ErrorKind, Isolation, LogConfig, MetadataDir, MetadataLog, Offset, SnapshotId};
 use kraftlog_io::Op;
 use kraftlog_io::sim::{Errno, Fault, FileSystem, Latency, Machine, SimDisk};
 use std::path::Path;
@@ -78,4 +78,19 @@ async fn opened_by_another_process(machine: &Machine) -> (MetadataLog, Vec<u8>) 
     content.truncate(data);
     machine.disk().write(&part(SEGMENT), &content).unwrap();
     (log, content)
+}
+
+// A loop that read up to the end offset never ended.
+#[test]
+fn a_fenced_log_can_be_read_up_to_its_end_offset() {
+    let machine = machine(Latency::None);
+    machine.block_on(async {
+        let log = leader(&machine).await;
+        log.append_as_leader(Epoch(1), big_batch(0, 1, 40)).unwrap().durable().await.unwrap();
+        machine.disk().on_step(|_, step| (step.op == Op::Sync).then_some(Fault::Fails(Errno::IO)));
+        log.append_as_leader(Epoch(1), big_batch(0, 1, 40)).unwrap().durable().await.unwrap_err();
+
+        let fetched = log.read(Offset(0), Isolation::Uncommitted, usize::MAX).await.unwrap();
+        assert_eq!((fetched.next, log.end_offset()), (Offset(1), Offset(1)));
+    });
 }

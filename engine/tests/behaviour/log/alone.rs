@@ -456,3 +456,16 @@ fn a_sound_log_opens_without_a_warning() {
         log.close_blocking().unwrap();
     }
 }
+
+#[test]
+fn no_call_commits_a_record_before_it_is_durable() {
+    let dir = tempfile::tempdir().unwrap();
+    let log = try_open(dir.path()).unwrap();
+    for _ in 0..20 {
+        let ticket = log.append_records(log.last_epoch(), ["record"]).unwrap();
+        while !ticket.is_settled() {
+            assert!(log.update_high_watermark(log.end_offset()) <= log.durable_end());
+            std::thread::yield_now();
+        }
+    }
+}

@@ -17,10 +17,10 @@
 //! | | yield until the clients are back | they came back lately | 1 or 8 tasks |
 //! | | yield until three quarters are back | more than eight threads block | 64 threads |
 //! | | sleep until they are back | yields take too long | 8 tasks on busy processors |
-//! | buffer and answer | its own | above 4 KiB, and for a follower | |
-//! | | shared (`lane/shared/appends.rs`) | up to 4 KiB | 64 tasks |
+//! | buffer and answer | new ones | above 4 KiB, and for a follower | |
+//! | | those of the append before it (`lane/shared/appends.rs`) | up to 4 KiB | 64 tasks |
 //! | batch | its own | by default | |
-//! | | shared (`lane/shared/small_records.rs`) | small appends of a `Leadership` | 64 tasks of a `Member` |
+//! | | shared (`lane/shared/shared_batch.rs`) | small appends of a `Leadership` | 64 tasks of a `Member` |
 //! | readers get it | between write and `fdatasync` | by default | |
 //! | | during the write | `RWF_DSYNC` is possible, and it fits the tail cache | one task, three voters |
 //!

@@ -4,7 +4,7 @@
 //! The last operation in the queue is *open*: a caller adds its append to it, under the lock of the queue. That ends when the
 //! lane takes it, or when anything else is queued.
 //!
-//! An append to the bare log stays one batch. The small appends of a `Leadership` share a batch (`small_records.rs`).
+//! An append to the bare log stays one batch. The small appends of a `Leadership` share a batch (`shared_batch.rs`).
 
 use crate::contents::checked::BatchSummary;
 use crate::lane::shared::answer::{Answer, Outcome};
@@ -20,7 +20,7 @@ use std::time::Duration;
 /// An operation grows only up to this size. A reader that keeps one batch keeps the whole buffer, and a larger buffer would be new
 /// memory from the kernel each time.
 pub(super) const JOINED_BYTES_MAX: usize = 64 << 10;
-/// A larger batch keeps the buffer of its caller.
+/// A larger batch is not copied: it begins an operation, in the buffer of its caller.
 const COPIED_BYTES_MAX: usize = 4 << 10;
 
 /// One or more appends that follow each other.
@@ -92,12 +92,12 @@ impl AppendOp {
 
     #[inline]
     pub(crate) fn add_batch(&mut self, share: &mut Share, bytes: &[u8], batch: BatchSummary) {
-        self.add_call(batch.base()..batch.next(), share);
-        if self.calls == 1 {
+        if self.calls == 1 && self.bytes.len() <= COPIED_BYTES_MAX {
             // What stays unused is never touched, and `seal` frees it.
             self.bytes.reserve_exact(JOINED_BYTES_MAX - self.bytes.len());
             self.batches.reserve_exact(JOINED_BYTES_MAX / bytes.len());
         }
+        self.add_call(batch.base()..batch.next(), share);
         self.bytes.extend_from_slice(bytes);
         self.batches.push(batch);
     }

@@ -13,7 +13,7 @@ pub(crate) mod order;
 pub(crate) mod quorum_events;
 pub(crate) mod received;
 #[cfg(feature = "loader")]
-pub(crate) mod small_records;
+pub(crate) mod shared_batch;
 pub(crate) mod snapshot_ops;
 pub(crate) mod snapshots;
 pub(crate) mod state;

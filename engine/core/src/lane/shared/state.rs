@@ -52,7 +52,7 @@ pub(crate) struct Shared {
     pub(crate) failures_received: Arc<ReceivedFailures>,
     pub(crate) read_queue: Queue<ReadOp>,
     /// The files of the read lane, with the [generation](crate::Ends::generation) before each was opened.
-    pub(crate) open_segments: OpenFiles<(SegmentId, u64)>,
+    pub(crate) open_segments: Arc<OpenFiles<(SegmentId, u64)>>,
     pub(crate) contents: Arc<Observed<Contents>>,
     /// Bytes that may be queued.
     pub(crate) budget: Arc<Budget>,
@@ -128,8 +128,15 @@ impl Shared {
         self.ending.explain(receiver.into_answer().await).await
     }
 
-    /// Lanes that only read close the files that were removed.
+    /// An open file would keep the space of a removed segment.
+    pub(crate) fn close_old_segments(&self) {
+        let generation = self.contents.view().generation;
+        self.open_segments.retain(|(_, opened_in)| *opened_in == generation);
+    }
+
+    /// Closes the files that were removed. The lanes that read close those which they use right now.
     pub(crate) fn close_removed_files(&self) {
+        self.close_old_segments();
         self.read_queue.nudge();
         self.snapshots.nudge_serving();
     }

@@ -3,7 +3,7 @@
 use crate::error::EngineError;
 use crate::quorum::member::Member;
 use crate::quorum::messages::{
-    Answer, BeginEpochRequest, CONFIRMED, Cluster, EndEpochRequest, Refusal, VoteRequest,
+    Answer, BeginEpochRequest, Cluster, EndEpochRequest, READ_CONFIRMED, Refusal, VoteRequest,
 };
 use crate::values::election::{Election, ReplicaKey};
 use crate::values::ids::{Epoch, Leader, Offset};
@@ -47,7 +47,8 @@ impl Member {
     }
 
     /// Stores the leader that announces itself. It is durable on return. The confirmation of a
-    /// [read](crate::quorum::Leadership::read) changes nothing, and waits for nothing.
+    /// [read](crate::quorum::Leadership::read) changes nothing, and waits for nothing. It has the form of a refusal,
+    /// with the [code](Refusal::code) 84.
     ///
     /// # Errors
     /// The log is closed, or could not store it. Send no answer then.
@@ -59,7 +60,7 @@ impl Member {
         let mut result = accepted.and_then(|()| self.check_receiver(request.voter));
 
         if result.is_ok() && self.confirms(&request) {
-            result = Err(CONFIRMED);
+            result = Err(READ_CONFIRMED);
         }
         Ok(self.answer_with(request, self.election(), result))
     }

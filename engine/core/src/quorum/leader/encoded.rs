@@ -2,7 +2,7 @@
 
 use super::term::Term;
 use crate::error::EngineError;
-use crate::lane::shared::small_records::SmallRecords;
+use crate::lane::shared::shared_batch::SmallRecords;
 use crate::log::leader_batch::LeaderBatch;
 use crate::quorum::error::QuorumError;
 use crate::sync::budget::Share;

@@ -6,7 +6,7 @@
 use super::context::{Calls, Context, first_of};
 use crate::error::EngineError;
 use crate::quorum::leader::leadership::Leadership;
-use crate::quorum::messages::{CONFIRMED, Request, Response, receiver_for_read};
+use crate::quorum::messages::{READ_CONFIRMED, Request, Response, receiver_for_read};
 use crate::values::election::ReplicaKey;
 use crate::values::ids::NodeId;
 use futures_util::future::FutureExt;
@@ -69,7 +69,7 @@ async fn ask(context: &Context<impl Calls>, leadership: &Leadership, voter: Repl
 
     match context.ask_with_retries(&peer, message, context.timers.request_timeout).await {
         Some(Response::BeginEpoch(answer)) => {
-            answer.result == Err(CONFIRMED) && answer.from == voter.id && answer.request == request
+            answer.result == Err(READ_CONFIRMED) && answer.from == voter.id && answer.request == request
         }
         _ => false,
     }

@@ -21,7 +21,7 @@ pub struct Fetched {
     pub next: Offset,
     /// Complete batches with correct CRCs, one after the other. Empty if there is nothing to read yet.
     ///
-    /// A small batch from the log's memory shares a block of 16 KiB with others, and keeps all of it. Copy what you keep for long.
+    /// A small batch from the log's memory shares a buffer of up to 64 KiB with others, and keeps all of it. Copy what you keep for long.
     pub bytes: Bytes,
 }
 
