@@ -49,10 +49,15 @@ struct Entry {
 }
 
 impl Observed<Contents> {
-    /// As [`change`](Observed::change), if records are only appended, synced, or committed. A task that waits for a later commit sleeps on.
+    /// As [`change`](Observed::change), if records are only appended, synced, or committed. A task that waits for a later commit sleeps on,
+    /// unless the records bring a new epoch.
     pub(crate) fn progress(&self, change: impl FnOnce(&mut Contents)) {
-        change(&mut self.value.lock());
-        self.wake_after_progress();
+        let is_other_epoch = self.change_quietly(|contents| {
+            let before = contents.durable_position().epoch;
+            change(contents);
+            contents.durable_position().epoch != before
+        });
+        if is_other_epoch { self.wake_all() } else { self.wake_after_progress() }
     }
 
     pub(crate) fn wake_after_progress(&self) {

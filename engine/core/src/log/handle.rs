@@ -346,13 +346,22 @@ impl MetadataLog {
     /// Dropping the future changes nothing.
     pub async fn committed(&self, offset: Offset) -> Result<(), WaitError> {
         self.shared().check_open()?;
-        self.wait(|ends| ends.high_watermark >= offset).await
+        self.wait_for_commit_or_change(offset, |ends| ends.high_watermark >= offset).await
     }
 
     /// Waits for a condition. A fenced log makes no progress.
-    pub(crate) async fn wait(&self, mut condition: impl FnMut(Ends) -> bool) -> Result<(), WaitError> {
+    pub(crate) async fn wait(&self, condition: impl FnMut(Ends) -> bool) -> Result<(), WaitError> {
+        self.wait_for_commit_or_change(Offset::ZERO, condition).await
+    }
+
+    /// As [`wait`](MetadataLog::wait). Appends and commits do not wake it while the high watermark is below `from`.
+    pub(crate) async fn wait_for_commit_or_change(
+        &self,
+        from: Offset,
+        mut condition: impl FnMut(Ends) -> bool,
+    ) -> Result<(), WaitError> {
         let shared = self.shared();
-        let waited = shared.contents.wait(|ends| match (condition(ends), shared.fenced()) {
+        let waited = shared.contents.wait_from(from, |ends| match (condition(ends), shared.fenced()) {
             (true, _) => Some(Ok(())),
             (false, Some(fenced)) => Some(Err(Fenced::clone(fenced))),
             (false, None) => None,

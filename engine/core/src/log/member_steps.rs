@@ -27,7 +27,8 @@ impl MetadataLog {
 
     pub(crate) async fn election_changed(&self, seen: Election) -> Result<Election, WaitError> {
         self.shared().check_open()?;
-        self.wait(|_| self.election() != seen).await?;
+        // The loop of each follower waits here, and its appends must not wake it.
+        self.wait_for_commit_or_change(Offset(i64::MAX), |_| self.election() != seen).await?;
         Ok(self.election())
     }
 
