@@ -178,7 +178,7 @@ on_every_backend! {
         let log = lived(&place, 1);
         faults.sync_fails.store(true, std::sync::atomic::Ordering::SeqCst);
         log.append_records(Epoch(1), [numbered(2)]).unwrap().durable_blocking().unwrap_err();
-        assert_eq!((log.end_offset(), log.durable_end()), (Offset(3), Offset(2)));
+        assert_eq!((log.ends().end, log.durable_end()), (Offset(3), Offset(2)));
         log.update_high_watermark(Offset(3));
         let mut replay = log.replay(None);
         assert_eq!(place.run(step(&mut replay)).unwrap(), log_records(&[0, 1]));

@@ -35,7 +35,7 @@ impl Layer for Cache {
             file.read_cached(position, if self.has_only_half.load(Relaxed) { len / 2 } else { len }, buf);
 
         if let Some(work) = self.after_next_read.lock().unwrap().take() {
-            std::thread::spawn(work).join().unwrap();
+            work();
         }
         count
     }
@@ -105,8 +105,14 @@ fn the_lane_reads_what_the_page_cache_has_only_in_part() {
 #[test]
 fn a_batch_that_is_removed_during_its_read_is_not_returned() {
     with_log(|_, log, cache| {
-        let same_log = log.clone();
-        let truncate = move || assert_eq!(same_log.truncate_to_blocking(Offset(55)).unwrap(), Offset(55));
+        // The truncation ends only after this read, because it closes the file.
+        let (truncating, watching) = (log.clone(), log.clone());
+        let truncate = move || {
+            std::thread::spawn(move || truncating.truncate_to_blocking(Offset(55)));
+            while watching.end_offset() > Offset(55) {
+                std::thread::yield_now();
+            }
+        };
         *cache.after_next_read.lock().unwrap() = Some(Box::new(truncate));
 
         assert!(read(log, 55, 1).is_empty());

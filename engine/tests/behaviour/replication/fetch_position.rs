@@ -23,7 +23,7 @@ fn records_whose_sync_has_failed_are_not_in_the_durable_position() {
         });
         let queued = log.append_as_follower(Epoch(2), batch(5, 2, 3)).unwrap();
         queued.ticket().unwrap().durable().await.unwrap_err();
-        assert_eq!((log.end_offset(), log.durable_position()), (Offset(8), before));
+        assert_eq!((log.ends().end, log.durable_position()), (Offset(8), before));
     });
 }
 
