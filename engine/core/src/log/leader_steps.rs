@@ -2,7 +2,6 @@
 
 use crate::contents::log::{Contents, Ends};
 use crate::contents::replicas::{Moment, Replicas, voter_of};
-use crate::lane::shared::shared_batch::SmallRecords;
 use crate::log::fetch::{FetchAnswer, validate_fetch};
 use crate::log::handle::MetadataLog;
 use crate::log::leader_batch::LeaderBatch;
@@ -17,6 +16,8 @@ use crate::values::target::target;
 use bytes::Bytes;
 use kraftlog_io::IoError;
 use std::sync::Arc;
+
+pub(crate) use crate::lane::shared::shared_batch::SmallRecords;
 
 impl MetadataLog {
     /// From now on, the log commits what a majority has. To be called before the epoch begins.

@@ -17,7 +17,7 @@ pub(crate) mod fetch;
 pub(crate) mod handle;
 pub(crate) mod leader_batch;
 #[cfg(feature = "loader")]
-mod leader_steps;
+pub(crate) mod leader_steps;
 pub(crate) mod loan;
 #[cfg(feature = "loader")]
 pub(crate) mod member_steps;

@@ -2,8 +2,8 @@
 
 use super::term::Term;
 use crate::error::EngineError;
-use crate::lane::shared::shared_batch::SmallRecords;
 use crate::log::leader_batch::LeaderBatch;
+use crate::log::leader_steps::SmallRecords;
 use crate::quorum::error::QuorumError;
 use crate::sync::budget::Share;
 use crate::values::config::LogConfig;

@@ -3,7 +3,7 @@
 
 use super::draft_lock::DraftLock;
 use super::pauses::Pauses;
-use super::reads::Reads;
+use super::read_numbers::Reads;
 use super::term::Term;
 use crate::loader::Position;
 use crate::quorum::messages::EndEpochRequest;

@@ -9,6 +9,7 @@ pub(super) mod leader_state;
 pub(super) mod leadership;
 mod owners;
 mod pauses;
+mod read_numbers;
 mod reads;
 mod room;
 mod term;

@@ -33,7 +33,6 @@
 
 use super::draft::Draft;
 use super::leadership::Leadership;
-use crate::contents::observed::{Observed, View};
 use crate::error::EngineError;
 use crate::sync::turn::let_others_run;
 use crate::values::election::ReplicaKey;
@@ -48,24 +47,6 @@ use std::time::Duration;
 const PATIENCE_MIN: Duration = Duration::from_millis(10);
 /// A read can wait for the request before its own, so it needs up to two round trips.
 const PATIENCE_ROUND_TRIPS: u32 = 4;
-
-/// The reads of one leadership, numbered from 1. The loop waits for one value and the reads for the other, so that no
-/// read wakes another one.
-pub(crate) struct Reads {
-    newest: Observed<Newest>,
-    confirmed: Observed<Confirmed>,
-}
-
-/// The number of the last read that has begun.
-struct Newest(u64);
-
-#[derive(Default, Clone, Copy)]
-struct Confirmed {
-    /// A majority has confirmed the reads up to this one.
-    read: u64,
-    /// How long a read waits before it needs a record. `None` before the first confirmation, and after a late one.
-    patience: Option<Duration>,
-}
 
 impl Leadership {
     /// The committed state of the cluster, with each record that any leader has acknowledged before this
@@ -121,11 +102,11 @@ impl Leadership {
         let reads = &self.state().reads;
         let read = reads.begin();
 
-        let by_confirmations = reads.confirmed.wait(|confirmed| (confirmed.read >= read).then_some(()));
+        let by_confirmations = reads.confirmation_of(read);
         let by_record = async {
-            if let Some(patience) = reads.confirmed.view().patience {
+            if let Some(patience) = reads.patience() {
                 self.term().log.rt().sleep(patience).await;
-                reads.confirmed.change_quietly(|confirmed| confirmed.patience = None);
+                reads.lose_patience();
             }
             self.prove_by_record(end).await
         };
@@ -150,55 +131,5 @@ impl Leadership {
             }
         };
         term.committed(proof).await
-    }
-}
-
-impl Reads {
-    pub(super) fn new() -> Reads {
-        Reads { newest: Observed::new(Newest(0)), confirmed: Observed::new(Confirmed::default()) }
-    }
-
-    /// Returns the number of a new read, for which the loop asks the voters.
-    pub(crate) fn begin(&self) -> u64 {
-        self.newest.change(|Newest(read)| {
-            *read += 1;
-            *read
-        })
-    }
-
-    pub(crate) fn newest(&self) -> u64 {
-        self.newest.view()
-    }
-
-    pub(crate) fn is_confirmed(&self, read: u64) -> bool {
-        self.confirmed.view().read >= read
-    }
-
-    /// Waits until a later read has begun.
-    pub(crate) async fn begun_after(&self, read: u64) {
-        self.newest.wait(|newest| (newest > read).then_some(())).await;
-    }
-
-    /// Only the loop calls it, so nothing comes between the two steps.
-    fn confirm(&self, read: u64, patience: Duration) {
-        if !self.is_confirmed(read) {
-            self.confirmed.change(|confirmed| *confirmed = Confirmed { read, patience: Some(patience) });
-        }
-    }
-}
-
-impl View for Newest {
-    type Seen = u64;
-
-    fn view(&self) -> u64 {
-        self.0
-    }
-}
-
-impl View for Confirmed {
-    type Seen = Confirmed;
-
-    fn view(&self) -> Confirmed {
-        *self
     }
 }
