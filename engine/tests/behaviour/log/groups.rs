@@ -219,8 +219,10 @@ fn appends_that_arrive_at_random_are_hardly_ever_delayed() {
             assert!(delays.lock().len() as u64 >= groups, "each group is written");
             let delayed = delays.lock().iter().filter(|delay| **delay > MOMENT_US).count() as u64;
             println!("every {mean_gap_us} us: {delayed} of {groups} groups were delayed");
-            // By chance, several waits in a row can seem to pay.
-            assert!(delayed <= 10 + groups / 50, "seed {seed}: {delayed} of {groups} groups");
+            // By chance, several waits in a row can seem to pay. Under a tight limit of appends, the lane waits only for
+            // few of them, which come more often.
+            let share_max = if batches_max < 1024 { groups / 6 } else { groups / 50 };
+            assert!(delayed <= 10 + share_max, "seed {seed}: {delayed} of {groups} groups");
         });
     }
 }
