@@ -3,8 +3,9 @@
 //! Only its length matters, and a crash may leave any length. `lane/log_lane/spare.rs` says when it is used.
 
 use crate::files::steps::FILE_MODE;
+use crate::values::error::fences;
 use bytes::Bytes;
-use kraftlog_io::{Disk, File, IoError, IoErrorKind, OpenHow, atomic};
+use kraftlog_io::{Allocate, Disk, File, IoError, IoErrorKind, OpenHow, atomic};
 use std::path::Path;
 
 /// In the folder of the log.
@@ -35,8 +36,20 @@ pub(crate) async fn release_spare(disk: &dyn Disk, part_dir: &Path) -> Result<()
     atomic::remove_durably(disk, &part_dir.join(SPARE_FILE)).await
 }
 
-/// A write that does not fit may write nothing, so smaller ones follow.
+/// Reserves the space without a write. Only a file system that overwrites blocks accepts the first step; on zfs, the second one
+/// would succeed and reserve nothing.
+async fn reserve(file: &dyn File, wanted: u64) -> Result<(), IoError> {
+    file.allocate(Allocate::Zeros, 0, PIECE_BYTES_MIN.min(wanted)).await?;
+    file.allocate(Allocate::Extend, 0, wanted).await
+}
+
+/// Writes what could not be reserved. A write that does not fit may write nothing, so smaller ones follow.
 async fn extend(file: &dyn File, wanted: u64) -> Result<(), IoError> {
+    match reserve(file, wanted).await {
+        Err(cause) if !fences(&cause) => {}
+        reserved => return reserved,
+    }
+
     let zeros = Bytes::from(vec![0; wanted as usize]);
     let mut piece_bytes = wanted;
 

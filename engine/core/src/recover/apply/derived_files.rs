@@ -102,8 +102,13 @@ impl Apply<'_> {
                 Ok(entries) => Some(difference(entries, &derived)),
                 Err(fault) => Some(fault.to_string()),
             };
+        } else if derived.is_empty() {
+            // Kafka creates an empty file for a new log. That cannot be torn, and means the same as none, so it needs no sync.
+            let path = self.part_dir.join(names::LEADER_EPOCH_CHECKPOINT);
+            let created = write_new_file(self.disk, &path, Vec::new()).await;
+            return self.report.note_if_disk_is_full(&path, 0, created).map(|_| derived);
         }
-        // Kafka creates an empty file for a new log.
+
         let text = if derived.is_empty() { String::new() } else { epochs::format(&derived) };
         self.replace_or_wait(names::LEADER_EPOCH_CHECKPOINT, text.as_bytes()).await?;
         Ok(derived)
