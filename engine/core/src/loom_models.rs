@@ -532,9 +532,10 @@ fn a_caller_that_waits_for_its_turn_gets_it_when_the_one_before_it_leaves_the_li
         let second = {
             let budget = Arc::clone(&budget);
             thread::spawn(move || {
-                let mut turn = budget.turn();
-                block_on(turn.until_first());
-                block_on(turn.take(2)).bytes()
+                block_on(budget.build_and_take(|| Ok::<_, ()>(2), |bytes| *bytes))
+                    .expect("it is built")
+                    .1
+                    .bytes()
             })
         };
         drop(first);

@@ -32,7 +32,7 @@ use std::sync::Arc;
 pub struct Ends {
     /// First offset that the log offers.
     pub start: Offset,
-    /// The next offset to be written. Everything below can be read uncommitted.
+    /// The next offset to be written. Everything below can be read uncommitted, unless the log is fenced.
     pub end: Offset,
     /// Everything below is on stable storage.
     pub durable_end: Offset,
@@ -46,6 +46,11 @@ pub struct Ends {
 }
 
 impl Ends {
+    /// In a fenced log, the records after the durable end may not be in the files.
+    pub(crate) fn readable_end(&self) -> Offset {
+        if self.is_fenced { self.durable_end } else { self.end }
+    }
+
     /// Everything below is committed, and durable here.
     pub(crate) fn committed(&self) -> Offset {
         self.high_watermark.min(self.durable_end)

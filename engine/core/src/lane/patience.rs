@@ -44,7 +44,7 @@ pub(crate) struct Expected {
 /// The progress of one wait.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Wait {
-    expected: usize,
+    pub(crate) expected: usize,
     /// Appends that were there when it began.
     at_start: usize,
     /// Appends that are there now.

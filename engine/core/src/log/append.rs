@@ -197,11 +197,8 @@ impl MetadataLog {
         records: impl IntoIterator<Item = R>,
         allow: impl FnOnce(&Order) -> Result<(), E>,
     ) -> Result<Ticket, E> {
-        // Of the callers that wait for space, only the first one has built its batch.
-        let mut turn = self.shared().budget.turn();
-        turn.until_first().await;
-        let mut batch = self.build(leader.epoch, records)?;
-        let share = turn.take(batch.bytes.len()).await;
+        let build = || self.build(leader.epoch, records);
+        let (mut batch, share) = self.shared().budget.build_and_take(build, LeaderBatch::size).await?;
         self.queue_as_leader(share, leader, &mut batch, allow)
     }
 

@@ -35,11 +35,7 @@ impl MetadataLog {
         leader: AsLeader,
         build: impl FnOnce() -> Result<LeaderBatch, AppendError>,
     ) -> Result<Appended, AppendError> {
-        let mut turn = self.shared().budget.turn();
-        turn.until_first().await;
-        let mut batch = build()?;
-        let share = turn.take(batch.bytes.len()).await;
-
+        let (mut batch, share) = self.shared().budget.build_and_take(build, LeaderBatch::size).await?;
         let (ticket, lane) =
             self.enqueue_and_borrow(share, |tail| leader.push(tail, &mut batch, |_| Ok(())))?;
 

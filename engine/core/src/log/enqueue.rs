@@ -108,7 +108,7 @@ impl Tail<'_> {
             self.order.append(appended, batches.iter().any(|batch| !batch.header.is_control()));
 
         let call = self.first_call(appended, data_end_before);
-        self.push_new(AppendOp::new(call, Kind::Fetched { high_watermark }, bytes, batches))
+        self.push_new(AppendOp::new(call, Kind::Whole { high_watermark }, bytes, batches))
     }
 
     /// Adds the records to the open batch, or begins one. Returns their end.
@@ -164,11 +164,10 @@ impl Tail<'_> {
             log: shared.contents.identity(),
         });
 
-        let share = self.share.split(self.share.bytes());
         FirstCall {
             appended,
             data_end_before,
-            share,
+            share: self.share.take(),
             time: shared.rt.monotonic(),
             blocks: self.blocks,
             answer,

@@ -8,7 +8,7 @@ use crate::lane::shared::state::Shared;
 use crate::metrics::Metrics;
 use crate::sync::OnceLock;
 use crate::sync::oneshot::Receiver;
-use crate::values::error::{Fenced, QueueClosed};
+use crate::values::error::QueueClosed;
 use crate::values::ids::{Epoch, Offset, SnapshotId, VoterSet};
 use crate::values::outcome::close::{CloseError, CloseReport, WaitError};
 use crate::values::outcome::control::ControlError;
@@ -286,8 +286,7 @@ impl MetadataLog {
     /// The next offset to be written. Everything below can be read uncommitted, and the last records may not be durable yet.
     /// In a [fenced](crate::Fenced) log, it is the durable end.
     pub fn end_offset(&self) -> Offset {
-        let ends = self.ends();
-        if ends.is_fenced { ends.durable_end } else { ends.end }
+        self.ends().readable_end()
     }
 
     /// Everything below is on stable storage. A leader counts itself in the majority at this offset, not at the log end:
@@ -346,27 +345,7 @@ impl MetadataLog {
     /// Dropping the future changes nothing.
     pub async fn committed(&self, offset: Offset) -> Result<(), WaitError> {
         self.shared().check_open()?;
-        self.wait_for_commit_or_change(offset, |ends| ends.high_watermark >= offset).await
-    }
-
-    /// Waits for a condition. A fenced log makes no progress.
-    pub(crate) async fn wait(&self, condition: impl FnMut(Ends) -> bool) -> Result<(), WaitError> {
-        self.wait_for_commit_or_change(Offset::ZERO, condition).await
-    }
-
-    /// As [`wait`](MetadataLog::wait). Appends and commits do not wake it while the high watermark is below `from`.
-    pub(crate) async fn wait_for_commit_or_change(
-        &self,
-        from: Offset,
-        mut condition: impl FnMut(Ends) -> bool,
-    ) -> Result<(), WaitError> {
-        let shared = self.shared();
-        let waited = shared.contents.wait_from(from, |ends| match (condition(ends), shared.fenced()) {
-            (true, _) => Some(Ok(())),
-            (false, Some(fenced)) => Some(Err(Fenced::clone(fenced))),
-            (false, None) => None,
-        });
-        Ok(shared.ending.explain(waited.await).await??)
+        self.wait_unless_fenced(offset, |ends| ends.high_watermark >= offset).await
     }
 
     /// Newest leader epoch of the log, or of the snapshot that it starts with; 0 if there is neither.

@@ -17,6 +17,10 @@ pub(crate) struct LeaderBatch {
 }
 
 impl LeaderBatch {
+    pub(super) fn size(&self) -> usize {
+        self.bytes.len()
+    }
+
     /// Checks a batch that the caller has built.
     pub(super) fn check(config: &LogConfig, bytes: Vec<u8>) -> Result<LeaderBatch, AppendError> {
         let batch = parse(config, &bytes)?;

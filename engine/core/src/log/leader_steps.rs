@@ -1,4 +1,4 @@
-//! The steps that a `Leadership` needs of its log: whether it lasts, its replicas, and its waits.
+//! The steps that a `Leadership` needs of its log: whether it lasts, and its replicas.
 
 use crate::contents::log::{Contents, Ends};
 use crate::contents::replicas::{Moment, Replicas, voter_of};
@@ -7,7 +7,7 @@ use crate::log::handle::MetadataLog;
 use crate::log::leader_batch::LeaderBatch;
 use crate::sync::budget::Share;
 use crate::values::election::{ReplicaKey, distinct_voters};
-use crate::values::error::{QueueClosed, reason};
+use crate::values::error::reason;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::outcome::append::AppendError;
 use crate::values::outcome::read::{Isolation, ReadError};
@@ -118,17 +118,6 @@ impl MetadataLog {
         self.shared().contents.with(|contents| {
             contents.ends().high_watermark >= end && contents.epoch_before(end) == Some(epoch)
         })
-    }
-
-    /// Waits until `decide` has a result, or the log ends. Appends and commits do not wake it while
-    /// the high watermark is below `from`.
-    pub(crate) async fn wait_from<T>(
-        &self,
-        from: Offset,
-        decide: impl FnMut(Ends) -> Option<T>,
-    ) -> Result<T, QueueClosed> {
-        let shared = self.shared();
-        shared.ending.explain(shared.contents.wait_from(from, decide).await).await
     }
 
     /// Calls `step` with the replicas and the voters, if the log counts for this epoch. `step` must not call

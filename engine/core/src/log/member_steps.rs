@@ -28,7 +28,7 @@ impl MetadataLog {
     pub(crate) async fn election_changed(&self, seen: Election) -> Result<Election, WaitError> {
         self.shared().check_open()?;
         // The loop of each follower waits here, and its appends must not wake it.
-        self.wait_for_commit_or_change(Offset(i64::MAX), |_| self.election() != seen).await?;
+        self.wait_unless_fenced(Offset(i64::MAX), |_| self.election() != seen).await?;
         Ok(self.election())
     }
 
@@ -57,7 +57,8 @@ impl MetadataLog {
 
     /// Waits until no truncation or received snapshot is being stored.
     pub(crate) async fn accepts_appends(&self) -> Result<(), WaitError> {
-        self.wait(|_| self.shared().log_queue.with(|order, _| order.holds == 0)).await
+        self.wait_unless_fenced(Offset::ZERO, |_| self.shared().log_queue.with(|order, _| order.holds == 0))
+            .await
     }
 
     pub(crate) fn new_voter_mark(&self) -> Option<Forgotten> {

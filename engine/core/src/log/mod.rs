@@ -33,3 +33,4 @@ pub(crate) mod snapshot;
 pub(crate) mod ticket;
 pub(crate) mod truncate;
 pub(crate) mod vote;
+mod wait;

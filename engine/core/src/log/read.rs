@@ -45,10 +45,9 @@ impl MetadataLog {
                 return Err(ReadError::OutOfRange { offset: from, start: ends.start, end: ends.end });
             }
             let limit = match isolation {
-                Isolation::Committed => ends.high_watermark,
-                Isolation::Uncommitted => ends.end,
+                Isolation::Committed => ends.high_watermark.min(ends.readable_end()),
+                Isolation::Uncommitted => ends.readable_end(),
             };
-            let limit = if ends.is_fenced { limit.min(ends.durable_end) } else { limit };
             let recent = if from < limit { contents.recent_mut().read(from, limit, bytes_max) } else { None };
 
             let wanted = Wanted { from, limit, bytes_max, generation: ends.generation };

@@ -590,7 +590,7 @@ impl Replay {
             (has_moved || shared.fenced().is_some()).then_some(())
         };
         let next_commit = Offset(before.high_watermark.0.saturating_add(1));
-        shared.ending.explain(shared.contents.wait_from(next_commit, changed).await).await?;
+        self.log.wait_from(next_commit, changed).await?;
         Ok(None)
     }
 

@@ -103,13 +103,26 @@ impl Budget {
     /// # Cancel safety
     /// Dropping the future takes nothing.
     pub(crate) async fn take(self: &Arc<Budget>, bytes: usize) -> Share {
-        self.turn().take(bytes).await
+        Turn { budget: self, id: None }.take(bytes).await
     }
 
-    /// For a caller that learns its number of bytes only when it has allocated them.
+    /// For a caller that learns its number of bytes only when it has allocated them. Calls `build` when no earlier caller waits, and
+    /// then waits for the bytes that it names. So only the first caller in the line has such memory.
+    ///
+    /// # Cancel safety
+    /// Dropping the future takes nothing.
     #[inline]
-    pub(crate) fn turn(self: &Arc<Budget>) -> Turn<'_> {
-        Turn { budget: self, id: None }
+    pub(crate) async fn build_and_take<T, E>(
+        self: &Arc<Budget>,
+        build: impl FnOnce() -> Result<T, E>,
+        bytes_of: impl FnOnce(&T) -> usize,
+    ) -> Result<(T, Share), E> {
+        let mut turn = Turn { budget: self, id: None };
+        poll_fn(|context| turn.poll(None, context)).await;
+
+        let built = build()?;
+        let share = turn.take(bytes_of(&built)).await;
+        Ok((built, share))
     }
 
     fn give_back(&self, bytes: usize) {
@@ -129,22 +142,15 @@ impl Budget {
 }
 
 /// The place of a caller in the line. Its drop wakes the next one.
-pub(crate) struct Turn<'a> {
+struct Turn<'a> {
     budget: &'a Arc<Budget>,
     /// `None` if it has not waited.
     id: Option<u64>,
 }
 
 impl Turn<'_> {
-    /// Waits until no earlier caller waits.
     #[inline]
-    pub(crate) fn until_first(&mut self) -> impl Future<Output = ()> {
-        poll_fn(|context| self.poll(None, context).map(drop))
-    }
-
-    /// As [`Budget::take`].
-    #[inline]
-    pub(crate) fn take(mut self, bytes: usize) -> impl Future<Output = Share> {
+    fn take(mut self, bytes: usize) -> impl Future<Output = Share> {
         poll_fn(move |context| {
             self.poll(Some(bytes), context).map(|bytes| Share { budget: Arc::clone(self.budget), bytes })
         })
@@ -201,6 +207,11 @@ impl Share {
         let bytes = bytes.min(self.bytes);
         self.bytes -= bytes;
         Share { budget: Arc::clone(&self.budget), bytes }
+    }
+
+    /// Moves all bytes into a share of their own.
+    pub(crate) fn take(&mut self) -> Share {
+        self.split(self.bytes)
     }
 
     /// Takes over the bytes of another share of this budget.

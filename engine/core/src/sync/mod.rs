@@ -21,6 +21,7 @@ pub(crate) mod queue;
 pub(crate) mod running;
 #[cfg(feature = "loader")]
 pub(crate) mod turn;
+pub(crate) mod wakers;
 
 #[cfg(not(all(test, loom)))]
 pub(crate) use parking_lot::Mutex;

@@ -4,16 +4,15 @@
 //! gets `None`, so that no caller waits for a lane that has ended.
 
 use crate::sync::Mutex;
+use crate::sync::wakers::Wakers;
 use std::future::poll_fn;
 use std::sync::Arc;
-use std::task::{Poll, Waker};
+use std::task::Poll;
 
 struct Slot<T> {
     answer: Option<T>,
     gone: bool,
-    waker: Option<Waker>,
-    /// For several futures that wait for one receiver.
-    more: Vec<Waker>,
+    wakers: Wakers,
 }
 
 /// The lane's side.
@@ -28,7 +27,7 @@ pub(crate) struct Receiver<T> {
 
 /// A pair for one answer.
 pub(crate) fn oneshot<T>() -> (Sender<T>, Receiver<T>) {
-    let slot = Arc::new(Mutex::new(Slot { answer: None, gone: false, waker: None, more: Vec::new() }));
+    let slot = Arc::new(Mutex::new(Slot { answer: None, gone: false, wakers: Wakers::default() }));
     (Sender { slot: Some(Arc::clone(&slot)) }, Receiver { slot })
 }
 
@@ -50,16 +49,13 @@ impl<T> Drop for Sender<T> {
 }
 
 fn settle<T>(slot: &Mutex<Slot<T>>, answer: Option<T>) {
-    let (waker, more) = {
+    let wakers = {
         let mut slot = slot.lock();
         slot.gone = true;
         slot.answer = answer;
-        (slot.waker.take(), std::mem::take(&mut slot.more))
+        std::mem::take(&mut slot.wakers)
     };
-    if let Some(waker) = waker {
-        waker.wake();
-    }
-    more.into_iter().for_each(Waker::wake);
+    wakers.wake();
 }
 
 impl<T: Clone> Receiver<T> {
@@ -73,14 +69,7 @@ impl<T: Clone> Receiver<T> {
             if slot.gone {
                 return Poll::Ready(slot.answer.clone());
             }
-            let waker = context.waker();
-            match &slot.waker {
-                None => slot.waker = Some(waker.clone()),
-                Some(old) if old.will_wake(waker) => {}
-                // Several futures wait. Waking one that has finished does no harm.
-                Some(_) if slot.more.iter().any(|old| old.will_wake(waker)) => {}
-                Some(_) => slot.more.push(waker.clone()),
-            }
+            slot.wakers.add(context.waker());
             Poll::Pending
         })
         .await
@@ -95,7 +84,7 @@ impl<T> Receiver<T> {
             if slot.gone {
                 return Poll::Ready(slot.answer.take());
             }
-            slot.waker = Some(context.waker().clone());
+            slot.wakers.add(context.waker());
             Poll::Pending
         })
         .await

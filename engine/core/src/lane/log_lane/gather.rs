@@ -75,7 +75,7 @@ impl LogLane {
 
         let mut wait = Wait::new(expected.appends, gathered.appends);
         if let Some(time) = sleep_max {
-            return self.sleep_for_clients(expected.appends, wait, time).await;
+            return self.sleep_for_clients(wait, time).await;
         }
         while gathered.bytes < bytes_max && self.patience.may_continue(&wait) {
             self.shared.rt.yield_now().await;
@@ -92,14 +92,14 @@ impl LogLane {
         self.patience.waited(&wait);
     }
 
-    async fn sleep_for_clients(&mut self, expected: usize, mut wait: Wait, time: Duration) {
+    async fn sleep_for_clients(&mut self, mut wait: Wait, time: Duration) {
         // Clients on the lane's own executor need no timer.
         yield_task().await;
         let is_complete = |waiting: &VecDeque<LogOp>, count| {
             let gathered = Gathered::count(waiting);
             gathered.has_other || gathered.appends >= count
         };
-        let count = expected.saturating_sub(Gathered::count(&self.pending).appends);
+        let count = wait.expected.saturating_sub(Gathered::count(&self.pending).appends);
         self.shared.log_queue.gather(count, is_complete, self.shared.rt.sleep(time)).await;
 
         let gathered = self.gathered();

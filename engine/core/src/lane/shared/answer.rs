@@ -7,12 +7,13 @@
 use crate::contents::observed::Identity;
 use crate::lane::shared::failure::Failed;
 use crate::sync::ending::Ending;
+use crate::sync::wakers::Wakers;
 use crate::sync::{AtomicU64, Mutex, Ordering};
 use crate::values::ids::Offset;
 use kraftlog_io::Rt;
 use std::future::poll_fn;
 use std::sync::Arc;
-use std::task::{Poll, Waker};
+use std::task::Poll;
 
 /// What the tickets of these appends share.
 pub(crate) struct Answer {
@@ -43,9 +44,7 @@ struct State {
     /// The outcome of all appends that are not durable.
     others: Option<Outcome>,
     /// At the number of its append.
-    wakers: Vec<Option<Waker>>,
-    /// For several tasks that wait for one append.
-    more: Vec<Waker>,
+    wakers: Vec<Wakers>,
 }
 
 impl Outcomes {
@@ -86,7 +85,10 @@ impl Outcomes {
             if let Some(outcome) = self.find(&state, end) {
                 return Poll::Ready(outcome);
             }
-            state.register(number, context.waker());
+            if state.wakers.len() <= number {
+                state.wakers.resize_with(number + 1, Wakers::default);
+            }
+            state.wakers[number].add(context.waker());
             Poll::Pending
         })
         .await
@@ -102,27 +104,11 @@ impl Outcomes {
 
     /// Then wakes all tasks, in the order of the appends. Those that still have no outcome register again.
     fn change(&self, change: impl FnOnce(&mut State)) {
-        let (wakers, more) = {
+        let wakers = {
             let mut state = self.state.lock();
             change(&mut state);
-            (std::mem::take(&mut state.wakers), std::mem::take(&mut state.more))
+            std::mem::take(&mut state.wakers)
         };
-        wakers.into_iter().flatten().chain(more).for_each(Waker::wake);
-    }
-}
-
-impl State {
-    fn register(&mut self, number: usize, waker: &Waker) {
-        if self.wakers.len() <= number {
-            self.wakers.resize(number + 1, None);
-        }
-
-        match &self.wakers[number] {
-            None => self.wakers[number] = Some(waker.clone()),
-            Some(first) if first.will_wake(waker) => {}
-            // To wake a task that waits no more does no harm.
-            Some(_) if self.more.iter().any(|other| other.will_wake(waker)) => {}
-            Some(_) => self.more.push(waker.clone()),
-        }
+        wakers.into_iter().for_each(Wakers::wake);
     }
 }

@@ -48,11 +48,11 @@ pub(crate) struct AppendOp {
 pub(crate) enum Kind {
     /// Each call has one batch.
     Batches,
-    /// All calls share one batch.
+    /// All calls share one batch, which has no header yet.
     #[cfg_attr(not(feature = "loader"), allow(dead_code, reason = "only a `Leadership` shares batches"))]
-    SharedBatch { is_sealed: bool },
-    /// One call of a follower, with what the leader of these batches has committed.
-    Fetched { high_watermark: Option<Offset> },
+    SharedBatch,
+    /// It can neither grow nor be divided: a sealed shared batch, or the call of a follower, with what its leader has committed.
+    Whole { high_watermark: Option<Offset> },
 }
 
 /// The first append of an operation.
@@ -92,11 +92,6 @@ impl AppendOp {
 
     #[inline]
     pub(crate) fn add_batch(&mut self, share: &mut Share, bytes: &[u8], batch: BatchSummary) {
-        if self.calls == 1 && self.bytes.len() <= COPIED_BYTES_MAX {
-            // What stays unused is never touched, and `seal` frees it.
-            self.bytes.reserve_exact(JOINED_BYTES_MAX - self.bytes.len());
-            self.batches.reserve_exact(JOINED_BYTES_MAX / bytes.len());
-        }
         self.add_call(batch.base()..batch.next(), share);
         self.bytes.extend_from_slice(bytes);
         self.batches.push(batch);
@@ -104,10 +99,10 @@ impl AppendOp {
 
     /// Completes a shared batch, and frees unused space. Nothing can be added afterwards.
     pub(crate) fn seal(&mut self) {
-        if let Kind::SharedBatch { is_sealed: is_sealed @ false } = &mut self.kind {
+        if self.kind == Kind::SharedBatch {
             let header = &mut self.batches[0].header;
             *header = BatchBuilder::resume(&mut self.bytes, header).finish();
-            *is_sealed = true;
+            self.kind = Kind::Whole { high_watermark: None };
         }
         // The limit of the cache counts only the length.
         self.bytes.shrink_to_fit();
@@ -115,11 +110,11 @@ impl AppendOp {
 
     /// The answer, and the number of the last call in it.
     pub(crate) fn last_ticket(&self) -> (Arc<Answer>, usize) {
-        (Arc::clone(self.answer()), self.calls - 1)
+        (self.answer.clone().expect("an operation that is answered is gone"), self.calls - 1)
     }
 
     pub(crate) fn high_watermark(&self) -> Option<Offset> {
-        if let Kind::Fetched { high_watermark } = self.kind { high_watermark } else { None }
+        if let Kind::Whole { high_watermark } = self.kind { high_watermark } else { None }
     }
 
     /// Its appends, or all of them as one part if they share a batch.
@@ -171,10 +166,6 @@ impl AppendOp {
     fn release(&mut self) -> Arc<Answer> {
         self.share.shrink_to(0);
         self.answer.take().expect("an operation is answered once")
-    }
-
-    fn answer(&self) -> &Arc<Answer> {
-        self.answer.as_ref().expect("an operation that is answered is gone")
     }
 
     #[inline]

@@ -63,7 +63,7 @@ impl AppendOp {
         let header = records.add_to(BatchBuilder::new(&mut bytes, options));
 
         let batches = vec![BatchSummary { header, effects: None }];
-        AppendOp::new(call, Kind::SharedBatch { is_sealed: false }, bytes, batches)
+        AppendOp::new(call, Kind::SharedBatch, bytes, batches)
     }
 
     /// True if [`add_records`](AppendOp::add_records) may add these, which have these offsets.
@@ -73,7 +73,7 @@ impl AppendOp {
         appended: Appended,
         config: &LogConfig,
     ) -> bool {
-        self.kind == Kind::SharedBatch { is_sealed: false }
+        self.kind == Kind::SharedBatch
             && appended.epoch == self.appended.epoch
             && self.bytes.len() + records.bytes <= shared_bytes_max(config)
             && appended.end() - self.appended.first <= i64::from(config.batch_records_max)

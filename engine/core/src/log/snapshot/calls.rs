@@ -235,9 +235,11 @@ impl MetadataLog {
 
     /// Waits until everything below `end` is durable, or until the log is fenced or closed.
     async fn wait_durable(&self, end: Offset) -> Result<(), SnapshotWriteError> {
-        self.wait(|ends| ends.durable_end >= end).await.map_err(|error| match error {
-            WaitError::Fenced(fenced) => fenced.into(),
-            WaitError::Closed => SnapshotWriteError::Closed,
+        self.wait_unless_fenced(Offset::ZERO, |ends| ends.durable_end >= end).await.map_err(|error| {
+            match error {
+                WaitError::Fenced(fenced) => fenced.into(),
+                WaitError::Closed => SnapshotWriteError::Closed,
+            }
         })
     }
 

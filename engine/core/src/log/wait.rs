@@ -1,0 +1,31 @@
+//! Waits for a change of the log. Each one also ends with the log.
+
+use crate::contents::log::Ends;
+use crate::log::handle::MetadataLog;
+use crate::values::error::{Fenced, QueueClosed};
+use crate::values::ids::Offset;
+use crate::values::outcome::close::WaitError;
+
+impl MetadataLog {
+    /// Waits until `decide` has a result. Appends and commits do not wake it while the high watermark is below `from`.
+    pub(crate) async fn wait_from<T>(
+        &self,
+        from: Offset,
+        decide: impl FnMut(Ends) -> Option<T>,
+    ) -> Result<T, QueueClosed> {
+        let shared = self.shared();
+        shared.ending.explain(shared.contents.wait_from(from, decide).await).await
+    }
+
+    /// As [`wait_from`](MetadataLog::wait_from), for a condition that a fenced log will never meet.
+    pub(crate) async fn wait_unless_fenced(
+        &self,
+        from: Offset,
+        mut condition: impl FnMut(Ends) -> bool,
+    ) -> Result<(), WaitError> {
+        let decide = |ends| {
+            if condition(ends) { Some(Ok(())) } else { self.shared().fenced().map(Fenced::clone).map(Err) }
+        };
+        Ok(self.wait_from(from, decide).await??)
+    }
+}
