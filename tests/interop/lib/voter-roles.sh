@@ -47,11 +47,17 @@ voter_leads() {
     done
 
     wait_for_topics 2 && use_appended_topics && stop_and_compare || return 1
+    where=$cluster why="our voter has completed no read"
+    (($(our_reads) > 0)) || return 1
+
     said="our voter was elected $(our_epochs | wc -l) times, and Kafka's controllers followed it in $(followed_epochs) epochs; "
     said+="diverged logs that they truncated for it: $(count_in_controllers "$(truncated_for_ours)"); "
     said+="snapshots that they received from it: $(count_in_controllers "$(received_from_ours)"); "
+    said+="linearizable reads among them: $(our_reads); "
     said+="the broker wrote and read records in all $(appended | wc -l) topics that it appended"
 }
+
+our_reads() { cat "$cluster"/start-*-voter.log | grep -cE '^read [0-9]+ topics'; }
 
 truncated_for_ours() { echo "Truncated to offset [0-9]+ from Fetch response from leader $ours"; }
 

@@ -22,6 +22,12 @@ pub(crate) async fn run(member: &Member, leadership: &Leadership, options: &Opti
         }
     }
 
+    // This asks the other voters to confirm the leader. Those of Kafka only accept it, so the read needs a commit, too.
+    match leadership.read().await {
+        Ok(image) => println!("read {} topics", image.topics().len()),
+        Err(error) => eprintln!("the read has failed: {error:#}"),
+    }
+
     // This record has 256 bytes, and sets a key of this node that Kafka does not know.
     let value = "x".repeat(236);
     let record = ConfigRecord {
