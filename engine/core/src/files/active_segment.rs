@@ -254,7 +254,7 @@ impl ActiveSegment {
     }
 
     /// Where the zeros end that a group writes itself, if none are left. They become durable with it. `None` for a group that is too large,
-    /// or that follows such a one.
+    /// or that directly follows such a one.
     fn zeros_for_group(&mut self, written: u64, bytes: u64, most: u64) -> Option<u64> {
         let end = written + bytes;
         if bytes > most / GROUP_PART {
@@ -269,8 +269,7 @@ impl ActiveSegment {
         }
 
         // If small and larger groups take turns, the larger ones would use up the zeros, and each block would be written twice.
-        let follows_larger =
-            self.last_unzeroed_end.is_some_and(|larger| (larger..larger + step(most)).contains(&written));
+        let follows_larger = self.last_unzeroed_end == Some(written);
         let zeros = self.bytes_since_large(written).clamp(most / FEWEST_PART, zeros_under_load(bytes, most));
         (!follows_larger).then_some(end + zeros)
     }

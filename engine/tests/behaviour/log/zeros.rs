@@ -94,6 +94,21 @@ fn a_log_with_few_appends_writes_few_zeros() {
 }
 
 #[test]
+fn only_the_first_small_group_after_a_larger_one_writes_no_zeros() {
+    let machine = machine(Latency::None);
+    machine.block_on(async {
+        let log = leader(&machine).await;
+        log.append_as_leader(Epoch(1), big_batch(0, 1, 100_000)).unwrap().durable().await.unwrap();
+
+        let steps = steps(&machine);
+        append(&log, 3).await.unwrap();
+        let plain = [Op::Write, Op::Sync];
+        assert_eq!(ops(&steps), [&plain[..], &[Op::Allocate], &plain, &plain].concat());
+        machine.disk().clear_hook();
+    });
+}
+
+#[test]
 fn zeros_that_do_not_fit_are_removed_and_cost_no_append() {
     let machine = machine(Latency::None);
     machine.block_on(async {
@@ -258,10 +273,8 @@ fn zeros_that_fit_only_in_part_do_not_look_like_another_process() {
         machine.disk().on_step(|_, step| (step.op == Op::Allocate).then_some(Fault::Fails(Errno::OPNOTSUPP)));
         log.append_as_leader(Epoch(1), big_batch(0, 1, 100_000)).unwrap().durable().await.unwrap();
         machine.disk().clear_hook();
-        // The groups directly after a large one write no zeros.
-        for _ in 0..5 {
-            log.append_as_leader(Epoch(1), big_batch(0, 1, 60_000)).unwrap().durable().await.unwrap();
-        }
+        // The group directly after a large one writes no zeros.
+        append(&log, 1).await.unwrap();
         machine.disk().set_capacity(Some(used_bytes(machine.disk()) + 5000));
         let steps = steps(&machine);
         append(&log, 2).await.unwrap();
