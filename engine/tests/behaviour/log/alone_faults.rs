@@ -2,7 +2,8 @@
 
 use crate::support::chain;
 use crate::support::sim_node::used_bytes;
-use kraftlog::io::sim::{FileSystem, Latency, Machine, SimDisk};
+use kraftlog::io::Op;
+use kraftlog::io::sim::{Errno, Fault, FileSystem, Latency, Machine, SimDisk};
 use kraftlog::{EngineError, LogConfig, MetadataLog, Offset, Replayed, SnapshotId};
 use kraftlog_codecs::crc;
 use kraftlog_core::internal;
@@ -136,6 +137,23 @@ fn freeing_after_the_first_snapshot_has_failed_loses_nothing() {
         assert_eq!(log.free_before(log.end_offset()).await.unwrap(), Offset::ZERO);
         assert_eq!(state(&log).await, "abc");
     });
+}
+
+#[test]
+fn the_spare_file_is_complete_and_durable_before_the_first_record_also_if_no_space_can_be_reserved() {
+    for can_reserve in [true, false] {
+        let machine = machine();
+        let log = try_open(&machine).unwrap();
+        machine.disk().on_step(move |_, step| {
+            let is_spare = step.path.ends_with("kraftlog.spare");
+            assert!(!(can_reserve && is_spare && step.op == Op::Write), "the zeros are written");
+            (step.op == Op::Allocate && !can_reserve).then_some(Fault::Fails(Errno::OPNOTSUPP))
+        });
+        machine.block_on(append(&log, "a")).unwrap();
+
+        let spare = machine.disk().crash(1).read(&file(&machine, "kraftlog.spare")).unwrap();
+        assert_eq!(spare.len(), 1 << 20, "{can_reserve}");
+    }
 }
 
 async fn append_until_full(log: &MetadataLog) {
