@@ -5,7 +5,8 @@
 use crate::support::{DIR_A, ID, Place, Ran};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::metadata::{
-    FeatureLevelRecord, MetadataRecord, RegisterBrokerRecord, RemoveTopicRecord, ZkMigrationStateRecord,
+    FeatureLevelRecord, MetadataRecord, RegisterBrokerRecord, RemoveTopicRecord, TopicRecord,
+    ZkMigrationStateRecord,
 };
 
 const LOG: &str = "__cluster_metadata-0/00000000000000000000.log";
@@ -236,6 +237,25 @@ fn a_conflict_is_damage_before_such_a_record_and_may_be_none_after_it() {
         let before = node(apache(), &[], &[conflict(), entry]);
         run(&before, "verify d --deep").expect(1, "ReplayConflict");
         run(&before, "restore -c F --from d").expect(5, "no controller could replay");
+    }
+}
+
+#[test]
+fn a_repeated_topic_in_a_snapshot_is_reported_at_its_own_batch() {
+    let topic =
+        || encoded(TopicRecord { name: "orders", topic_id: DIR_A.parse().unwrap(), ..Default::default() });
+    let footer_bytes = batches(&[Control(4, vec![0, 0, 0])]).len();
+    let position = snapshot(&[apache(), topic()]).len() - footer_bytes;
+
+    // The loader notices it at the end, or at the next record that needs the topics.
+    for last in [feature("group.version", 1), conflict()] {
+        let place = node(apache(), &[topic(), topic(), last], &[]);
+        let (code, report) = crate::verify::unchanged_json(&place, &["verify", "d", "--deep"]);
+        let findings = report.to_string();
+        assert!(
+            code == 1 && findings.contains(&format!(r#""position":{position}"#)),
+            "{position}: {findings}"
+        );
     }
 }
 

@@ -36,6 +36,17 @@ impl Refused {
     }
 }
 
+/// The base offset and the position of each batch of a snapshot. The loader notices a repeated topic only after its batch.
+#[derive(Default)]
+struct Batches(Vec<(Offset, u64)>);
+
+impl Batches {
+    fn position_of(&self, fault: &RecordFault) -> Option<u64> {
+        let RecordFault::Conflict { at, .. } = fault else { return None };
+        self.0.iter().rfind(|(base, _)| base <= at).map(|(_, position)| *position)
+    }
+}
+
 /// Memory is that of the metadata image.
 #[inline(never)]
 pub(crate) fn replay<'a>(load: Load<'a>, chain: &'a Chain) -> BoxFuture<'a, Result<Content, Stop<Refused>>> {
@@ -50,13 +61,17 @@ pub(crate) fn replay<'a>(load: Load<'a>, chain: &'a Chain) -> BoxFuture<'a, Resu
         };
         let mut content = Content::default();
         if let Some((id, path)) = &chain.snapshot {
+            let mut batches = Batches::default();
             let loading = load.snapshot(*id, path, |loader, position, header, batch| {
+                batches.0.push((Offset(header.base_offset), position));
                 let added = snapshot.map_or(Ok(()), |_| content.add_snapshot_batch(loader, header, batch));
-                added.map_err(|fault| of_snapshot(position, fault))
+                added.map_err(|fault| of_snapshot(batches.position_of(&fault).unwrap_or(position), fault))
             });
             let loaded = loading.await?;
             let ended = snapshot.map_or(Ok(()), |_| content.end_snapshot(loaded, id.end_offset));
-            ended.map_err(|fault| Stop::Visitor(of_snapshot(0, fault)))?;
+            ended.map_err(|fault| {
+                Stop::Visitor(of_snapshot(batches.position_of(&fault).unwrap_or(0), fault))
+            })?;
         }
         let read = chain.read_log(load.disk, load.progress, |path, position, batch| {
             content.add_log_batch(batch).map_err(|fault| match fault {
