@@ -92,6 +92,11 @@ impl AppendOp {
 
     #[inline]
     pub(crate) fn add_batch(&mut self, share: &mut Share, bytes: &[u8], batch: BatchSummary) {
+        if self.calls == 1 && self.bytes.len() <= COPIED_BYTES_MAX {
+            // So no later call allocates under the lock. What stays unused is never touched, and `seal` frees it.
+            self.bytes.reserve_exact(JOINED_BYTES_MAX - self.bytes.len());
+            self.batches.reserve_exact(JOINED_BYTES_MAX / bytes.len());
+        }
         self.add_call(batch.base()..batch.next(), share);
         self.bytes.extend_from_slice(bytes);
         self.batches.push(batch);
