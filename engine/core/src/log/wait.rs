@@ -2,7 +2,7 @@
 
 use crate::contents::log::Ends;
 use crate::log::handle::MetadataLog;
-use crate::values::error::{Fenced, QueueClosed};
+use crate::values::error::QueueClosed;
 use crate::values::ids::Offset;
 use crate::values::outcome::close::WaitError;
 
@@ -24,7 +24,7 @@ impl MetadataLog {
         mut condition: impl FnMut(Ends) -> bool,
     ) -> Result<(), WaitError> {
         let decide = |ends| {
-            if condition(ends) { Some(Ok(())) } else { self.shared().fenced().map(Fenced::clone).map(Err) }
+            if condition(ends) { Some(Ok(())) } else { self.shared().fenced().cloned().map(Err) }
         };
         Ok(self.wait_from(from, decide).await??)
     }
