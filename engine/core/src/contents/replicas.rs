@@ -396,10 +396,14 @@ impl Replicas {
 
     /// A better successor has a higher rank: it is neither silent nor new, it has the longer log, or it was
     /// heard later.
-    pub(crate) fn rank(&self, voter: ReplicaKey) -> impl Ord + use<> {
+    ///
+    /// If the majority cannot store the records below `stalled_end`, a voter that has them comes after the others. It
+    /// could not pass them on either, and would hand the lead back.
+    pub(crate) fn rank(&self, voter: ReplicaKey, stalled_end: Option<Offset>) -> impl Ord + use<> {
         self.fetched.get(&voter).map(|progress| {
             let is_ready = progress.directory_id.is_some() && progress.new_since.is_none();
-            (is_ready, progress.last.end, progress.last_fetch)
+            let is_with_majority = stalled_end.is_none_or(|end| progress.last.end < end);
+            (is_ready, is_with_majority, progress.last.end, progress.last_fetch)
         })
     }
 

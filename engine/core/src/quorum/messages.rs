@@ -129,8 +129,9 @@ pub struct EndEpochRequest {
     pub cluster: Cluster,
     /// The sender.
     pub leader: Leader,
-    /// The other voters, the one with the longest log first; silent and new ones are last. The first
-    /// should campaign at once, and the others after a pause.
+    /// The other voters, the one with the longest log first; silent and new ones are last. If a majority
+    /// could not store the last records, its voters come first. The first should campaign at once, and the others
+    /// after a pause.
     pub successors: Vec<ReplicaKey>,
 }
 

@@ -191,3 +191,31 @@ fn a_node_takes_no_part_in_an_election_during_a_slow_write_but_at_once_after_it(
         assert!(campaign(one, &[two]).await.is_some());
     });
 }
+
+// Two of five voters were behind one black hole, and passed the lead back and forth.
+#[test]
+fn a_leader_whose_majority_stores_nothing_hands_over_to_a_voter_of_that_majority() {
+    let place = Place::simulated(1, Latency::Between(1, 20));
+    let [one, beside, three, four, five] = voters(&place);
+    place.run(async {
+        let others = [&beside, &three, &four, &five];
+        let leadership = lead(&one, &others).await;
+        append_own_batch(&leadership, &one, "a").await;
+        catch_up(&one, &beside).await;
+
+        let stall = loop {
+            place.rt.sleep(Duration::from_secs(3)).await;
+            for other in others {
+                let _ = ask(&one, &other.follower(), 1).await;
+            }
+            if let stall @ Err(_) = leadership.check_quorum() {
+                break stall;
+            }
+        };
+        assert!(matches!(refusal(stall), QuorumError::MajorityCannotStore { .. }));
+
+        let request = leadership.resign();
+        let successors = Vec::from_iter(request.successors.iter().map(|voter| voter.id));
+        assert_eq!(successors, [&five, &four, &three, &beside].map(|voter| voter.id()));
+    });
+}

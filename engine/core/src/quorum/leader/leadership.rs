@@ -235,10 +235,15 @@ impl Leadership {
     /// Ends the leadership at once, if it has not ended. Send the result to its successors, so that they need not wait for their timers.
     /// [`Member::run`] does that itself, so drop the result there.
     pub fn resign(&self) -> EndEpochRequest {
+        self.resign_after(None)
+    }
+
+    /// `stalled_end` is the end of the records that the majority cannot store.
+    fn resign_after(&self, stalled_end: Option<Offset>) -> EndEpochRequest {
         let request = self.inner.resignation.get_or_init(|| EndEpochRequest {
             cluster: self.member().cluster(),
             leader: self.leader(),
-            successors: self.successors(),
+            successors: self.successors(stalled_end),
         });
 
         self.term().end_because("it was asked to resign");
@@ -322,7 +327,9 @@ impl Leadership {
 
     fn step_down(&self, reason: QuorumError) -> EngineError {
         self.term().explain_end(&reason);
-        let _ = self.resign();
+        let stalled_end =
+            if let QuorumError::MajorityCannotStore { end, .. } = reason { Some(end) } else { None };
+        let _ = self.resign_after(stalled_end);
         self.member().note_obstacle(reason.clone());
         reason.into()
     }
@@ -339,12 +346,12 @@ impl Leadership {
         Leader { node: self.member().id(), epoch: self.epoch() }
     }
 
-    fn successors(&self) -> Vec<ReplicaKey> {
+    fn successors(&self, stalled_end: Option<Offset>) -> Vec<ReplicaKey> {
         let mut successors = self.member().other_voters();
         // After the end, nothing is known of their logs, and any order will do.
-        let _ = self
-            .term()
-            .with_replicas(|replicas, _| successors.sort_by_key(|voter| Reverse(replicas.rank(*voter))));
+        let _ = self.term().with_replicas(|replicas, _| {
+            successors.sort_by_key(|voter| Reverse(replicas.rank(*voter, stalled_end)))
+        });
         successors
     }
 
