@@ -306,7 +306,8 @@ impl Contents {
         state.durable_end = state.durable_end.min(to.offset);
         state.last = to.last;
         // The batches that follow are the old ones.
-        (state.next_epochs, state.may_have_zero_sectors) = (None, true);
+        let staying = state.epochs.partition_point(|entry| entry.start_offset < to.offset.0);
+        (state.next_epochs, state.may_have_zero_sectors) = (Some(state.epochs.split_off(staying)), true);
         let keep = state.segments.partition_point(|segment| segment.base < to.offset).max(1);
         state.segments.truncate(keep);
         if let Some(active) = state.segments.last_mut() {
@@ -315,7 +316,6 @@ impl Contents {
             state.group_bytes_max = state.group_bytes_max.max(removed);
             active.bytes = to.segment_bytes;
         }
-        state.epochs.retain(|entry| entry.start_offset < to.offset.0);
         state.control.retain(|offset| *offset < to.offset);
         if let Some(marks) = &mut state.marks {
             marks.truncate_to(to.offset);

@@ -77,7 +77,7 @@ pub(crate) struct State {
     /// False if no record since the open fills a sector with zeros.
     pub(crate) may_have_zero_sectors: bool,
     /// The batch at each of these offsets has this epoch, and no other batch after the durable end begins one. `None` in the files of
-    /// older builds, and during a truncation.
+    /// older builds.
     pub(crate) next_epochs: Option<Vec<EpochEntry>>,
     /// A full truncation to this snapshot has begun.
     pub(crate) intent: Option<SnapshotId>,

@@ -252,6 +252,49 @@ fn without_the_state_file_a_data_batch_cannot_raise_the_epoch_above_the_vote() {
     assert!(matches!(opened, Err(OpenError::WrongEpoch { found: Epoch(257), .. })), "{opened:?}");
 }
 
+/// The disk before each step of a truncation that removes epoch 3, as long as it has the one batch of that epoch.
+fn disks_of_a_truncation(node: &Node) -> (Vec<SimDisk>, Range<usize>) {
+    node.append(record(b"first"));
+    node.lead(3);
+    let last = node.append(record(b"other"));
+    node.log.resign();
+
+    let truncate = || _ = node.machine.block_on(node.log.truncate_to(Offset(1))).unwrap();
+    let mut disks = disks_during(&node.machine, truncate);
+    disks.retain(|disk| disk.read(&part(SEGMENT)).unwrap().len() >= last.end);
+
+    let state = disks.last().unwrap().read(&part("kraftlog.state")).unwrap();
+    assert!(String::from_utf8(state).unwrap().contains("\nshortened true\n"));
+    (disks, last)
+}
+
+#[test]
+fn an_interrupted_truncation_opens_with_older_copies_of_the_vote_and_the_epochs() {
+    let node = Node::new();
+    let paths = ["quorum-state", "leader-epoch-checkpoint"].map(part);
+    let older = paths.clone().map(|path| node.machine.disk().read(&path).unwrap());
+
+    for disk in disks_of_a_truncation(&node).0 {
+        for (path, bytes) in paths.iter().zip(&older) {
+            disk.write(path, bytes).unwrap();
+        }
+        assert_eq!(open(disk).unwrap(), Offset(2));
+    }
+}
+
+#[test]
+fn a_wrong_epoch_is_refused_also_after_an_interrupted_truncation() {
+    let (disks, last) = disks_of_a_truncation(&Node::new());
+    for disk in disks {
+        let mut bytes = disk.read(&part(SEGMENT)).unwrap();
+        bytes[last.start + 15] ^= 1;
+        disk.write(&part(SEGMENT), &bytes).unwrap();
+
+        let opened = open(disk);
+        assert!(matches!(opened, Err(OpenError::WrongEpoch { expected: Epoch(3), .. })), "{opened:?}");
+    }
+}
+
 #[test]
 fn a_new_segment_that_has_vanished_is_noticed() {
     let mut config = config();
