@@ -532,10 +532,7 @@ fn a_caller_that_waits_for_its_turn_gets_it_when_the_one_before_it_leaves_the_li
         let second = {
             let budget = Arc::clone(&budget);
             thread::spawn(move || {
-                block_on(budget.build_and_take(|| Ok::<_, ()>(2), |bytes| *bytes))
-                    .expect("it is built")
-                    .1
-                    .bytes()
+                block_on(budget.build_and_take(|| Ok::<_, ()>([0; 2]))).expect("it is built").1.bytes()
             })
         };
         drop(first);

@@ -198,7 +198,7 @@ impl MetadataLog {
         allow: impl FnOnce(&Order) -> Result<(), E>,
     ) -> Result<Ticket, E> {
         let build = || self.build(leader.epoch, records);
-        let (mut batch, share) = self.shared().budget.build_and_take(build, LeaderBatch::size).await?;
+        let (mut batch, share) = self.shared().budget.build_and_take(build).await?;
         self.queue_as_leader(share, leader, &mut batch, allow)
     }
 

@@ -35,7 +35,7 @@ impl MetadataLog {
         leader: AsLeader,
         build: impl FnOnce() -> Result<LeaderBatch, AppendError>,
     ) -> Result<Appended, AppendError> {
-        let (mut batch, share) = self.shared().budget.build_and_take(build, LeaderBatch::size).await?;
+        let (mut batch, share) = self.shared().budget.build_and_take(build).await?;
         let (ticket, lane) =
             self.enqueue_and_borrow(share, |tail| leader.push(tail, &mut batch, |_| Ok(())))?;
 

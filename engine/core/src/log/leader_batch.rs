@@ -16,11 +16,13 @@ pub(crate) struct LeaderBatch {
     pub(super) summary: BatchSummary,
 }
 
-impl LeaderBatch {
-    pub(super) fn size(&self) -> usize {
-        self.bytes.len()
+impl AsRef<[u8]> for LeaderBatch {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
     }
+}
 
+impl LeaderBatch {
     /// Checks a batch that the caller has built.
     pub(super) fn check(config: &LogConfig, bytes: Vec<u8>) -> Result<LeaderBatch, AppendError> {
         let batch = parse(config, &bytes)?;

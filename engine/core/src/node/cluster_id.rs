@@ -4,9 +4,10 @@
 //! The id never changes after that.
 
 use crate::sync::Mutex;
+use crate::sync::wakers::Wakers;
 use std::future::poll_fn;
 use std::sync::{Arc, OnceLock};
-use std::task::{Poll, Waker};
+use std::task::Poll;
 
 /// Returns what is wrong with an id that can only be a mistake, for example one with a line end from a shell script.
 pub fn fault(id: &str) -> Option<&'static str> {
@@ -32,7 +33,7 @@ pub struct ClusterId {
 #[derive(Default)]
 struct Shared {
     id: OnceLock<Arc<str>>,
-    waiting: Mutex<Vec<Waker>>,
+    waiting: Mutex<Wakers>,
 }
 
 impl std::fmt::Debug for ClusterId {
@@ -64,11 +65,7 @@ impl ClusterId {
             if let Some(id) = self.get() {
                 return Poll::Ready(id);
             }
-            let mut waiting = self.shared.waiting.lock();
-            if !waiting.iter().any(|waker| waker.will_wake(context.waker())) {
-                waiting.push(context.waker().clone());
-            }
-            drop(waiting);
+            self.shared.waiting.lock().add(context.waker());
             // `set` may have taken the list before this waker was in it.
             self.get().map_or(Poll::Pending, Poll::Ready)
         })
@@ -84,7 +81,7 @@ impl ClusterId {
     pub(super) fn set(&self, id: &str) {
         if self.shared.id.set(Arc::from(id)).is_ok() {
             let waiting = std::mem::take(&mut *self.shared.waiting.lock());
-            waiting.into_iter().for_each(Waker::wake);
+            waiting.wake();
         }
     }
 }

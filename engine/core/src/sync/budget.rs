@@ -107,21 +107,20 @@ impl Budget {
     }
 
     /// For a caller that learns its number of bytes only when it has allocated them. Calls `build` when no earlier caller waits, and
-    /// then waits for the bytes that it names. So only the first caller in the line has such memory.
+    /// then waits for the bytes of its result. So only the first caller in the line has such memory.
     ///
     /// # Cancel safety
     /// Dropping the future takes nothing.
     #[inline]
-    pub(crate) async fn build_and_take<T, E>(
+    pub(crate) async fn build_and_take<T: AsRef<[u8]>, E>(
         self: &Arc<Budget>,
         build: impl FnOnce() -> Result<T, E>,
-        bytes_of: impl FnOnce(&T) -> usize,
     ) -> Result<(T, Share), E> {
         let mut turn = Turn { budget: self, id: None };
         poll_fn(|context| turn.poll(None, context)).await;
 
         let built = build()?;
-        let share = turn.take(bytes_of(&built)).await;
+        let share = turn.take(built.as_ref().len()).await;
         Ok((built, share))
     }
 
