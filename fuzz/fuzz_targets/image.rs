@@ -1,6 +1,6 @@
 //! The metadata image. The input is records, each after one byte with its length.
 //!
-//! Any records give the same image whether they are applied one by one, as one batch, or as a snapshot. A
+//! Any records give the same image whether they are applied one by one, as one batch, or as a snapshot in any batches. A
 //! refused record changes nothing. The snapshot records of an image load to an equal image if, and only if, no
 //! loss is reported.
 #![no_main]
@@ -14,26 +14,28 @@ const POST_MIGRATION: i8 = 3;
 const FIRST_OF_KAFKA_4: MetadataVersion = MetadataVersion(22);
 
 fuzz_target!(|bytes: &[u8]| {
-    let (mut replayer, mut loader) = (Replayer::default(), SnapshotLoader::new(1, 1));
-    let (mut rest, mut log) = (bytes, Vec::new());
-    let mut accepted = BatchBuilder::new(&mut log, BatchOptions::data(0, 1, 0));
+    let (mut replayer, mut rest) = (Replayer::default(), bytes);
+    let (mut all, mut accepted) = (Vec::new(), Vec::new());
     while let Some((length, after)) = rest.split_first()
         && let Some((record, after)) = after.split_at_checked(usize::from(*length))
     {
         rest = after;
-        let _ = loader.apply_record(record);
+        all.push(record);
         let before = replayer.image().clone();
         match replayer.apply_record(replayer.next_offset(), record) {
-            Ok(()) => accepted.append(None, record).expect("inputs are smaller than a batch"),
+            Ok(()) => accepted.push(record),
             Err(_) => assert_eq!(*replayer.image(), before),
         }
         assert_eq!(before.differences(replayer.image()).count() == 0, before == *replayer.image());
     }
-    if let Ok(loaded) = loader.finish() {
+
+    // No batch can have an empty record.
+    all.retain(|record| !record.is_empty());
+    for loaded in [load(&all), load(&accepted)].into_iter().flatten() {
         assert_eq!(loaded, *replayer.image());
     }
     if !accepted.is_empty() {
-        accepted.finish();
+        let log = batch_of(0, &accepted);
         let mut at_once = Replayer::default();
         at_once.apply_batch(&Batch::check(&log).expect("a batch")).expect("each record was accepted alone");
         assert_eq!(at_once.image(), replayer.image());
@@ -45,6 +47,32 @@ fuzz_target!(|bytes: &[u8]| {
         write_and_load(replayer.image(), MetadataVersion(level));
     }
 });
+
+fn batch_of(base_offset: usize, records: &[&[u8]]) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    let mut builder = BatchBuilder::new(&mut bytes, BatchOptions::data(base_offset as i64, 1, 0));
+    for record in records {
+        builder.append(None, record).expect("inputs are smaller than a batch");
+    }
+    builder.finish();
+    bytes
+}
+
+/// The image of a snapshot with these records. Only batches reach the packers, which must agree with the load of single records.
+fn load(records: &[&[u8]]) -> Option<Image> {
+    let mut loader = SnapshotLoader::new(1, 1);
+    let _ = records.iter().try_for_each(|record| loader.apply_record(record));
+    let expected = loader.finish().map_err(|error| error.offset);
+
+    for count in [1, 3, usize::MAX] {
+        let mut loader = SnapshotLoader::new(1, 1);
+        let _ = records.chunks(count).enumerate().try_for_each(|(number, records)| {
+            loader.apply_batch(&Batch::check(&batch_of(number * count, records)).expect("a batch"))
+        });
+        assert_eq!(loader.finish().map_err(|error| error.offset), expected, "in batches of {count}");
+    }
+    expected.ok()
+}
 
 fn write_and_load(image: &Image, version: MetadataVersion) {
     let Ok(records) = image.snapshot_records_for(version) else { return };
