@@ -32,9 +32,13 @@ fn faults_of(op: Op) -> &'static [Fault] {
     }
 }
 
-/// What a node does after the operation that failed: a small append, and one that rolls.
-const AFTER: [Action; 2] =
-    [Action::Append { batches: 1, bytes: 100 }, Action::Append { batches: 1, bytes: 2000 }];
+/// What a node does after the operation that failed: a small append, one that rolls, and another small one. `kraftlog.state` is
+/// older than the last two, so only the valid batch at the end shows that a wrong bit in the one before it is no torn write.
+const AFTER: [Action; 3] = [
+    Action::Append { batches: 1, bytes: 100 },
+    Action::Append { batches: 1, bytes: 2000 },
+    Action::Append { batches: 1, bytes: 100 },
+];
 
 /// Faults that change bytes without an error.
 const SILENT: [Fault; 2] = [Fault::BitFlip, Fault::Misdirected];
