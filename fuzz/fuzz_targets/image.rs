@@ -31,7 +31,8 @@ fuzz_target!(|bytes: &[u8]| {
 
     // No batch can have an empty record.
     all.retain(|record| !record.is_empty());
-    for loaded in [load(&all), load(&accepted)].into_iter().flatten() {
+    let without_refused = (accepted != all).then(|| load(&accepted)).flatten();
+    for loaded in [load(&all), without_refused].into_iter().flatten() {
         assert_eq!(loaded, *replayer.image());
     }
     if !accepted.is_empty() {
