@@ -12,7 +12,7 @@ areas_of() { # FILE: the first pattern that matches decides
     *.md | docs/* | .git*) ;;
 
     operators/*) areas_in_operators "${1#operators/}" ;;
-    LICENSE | tests/released-api/*) echo release ;;
+    LICENSE | tests/released/*) echo release ;;
     codecs/* | image/*) echo engine rescue observer ;;
     cli/*/observe/* | cli/*/revert* | cli/*/history* | cli/*/undo/* | tests/authorizer/* | tests/mistakes/observer/*) echo observer ;;
     cli/*/backup*) echo backup ;;

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # What the checks in this folder share.
 
-# The newest released commit. The checks of the API compare with it.
+# The newest released commit. Its documented programs must keep working.
 export RELEASED=982bdb971255dfc60fce03dfd38fa8eda42350ee
 # `lint-scripts` leaves out the scripts of this release.
 export RELEASED_BEFORE_SHELLCHECK=20c419b5bc393cd1144b3102570425141c86491c

@@ -9,7 +9,7 @@
 #   rare      checks that only a change in their area makes necessary
 #
 # The minutes were measured on two cores, with builds, and with up to five parts at a time. So a part that mostly builds needs less on a
-# free machine. Those of `api`, `features`, and `packages` are from a faster processor than the others. Those of `fuzz`, `twins-VERSION`,
+# free machine. Those of `features` and `packages` are from a faster processor than the others. Those of `fuzz`, `twins-VERSION`,
 # and `without-uring-errors` are scaled from the parts that run the same scripts.
 
 # `with_seeds RANGE COMMAND...` moves a range such as 1..4 or 1.. to the seeds of this run, and gives it to the command as SEEDS.
@@ -165,7 +165,7 @@ observer_parts() {
 }
 
 release_parts() {
-    part api evening 19 "The libraries keep the public API of the released commit" .ci/semver
+    part released evening 6 "The documented programs of the released commit build and run" tests/released/check
     part features evening 6 "Each crate compiles without features, and with each one alone" features
     part platform-macos changed,more 3 "It compiles for macos, with tests and benches" .ci/platform macos --tests
     part platform-freebsd changed,more 8 "It compiles for freebsd, with tests and benches" .ci/platform freebsd --tests

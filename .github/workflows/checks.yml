@@ -32,7 +32,7 @@ jobs:
         run: .ci/run
         timeout-minutes: 60
       - if: ${{ !inputs.part }}
-        run: .ci/long api
+        run: .ci/long released
       - if: ${{ inputs.part }}
         run: .ci/long "$PART"
         env:

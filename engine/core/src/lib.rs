@@ -141,8 +141,7 @@ pub use values::ids::{Endpoint, NodeId, Offset, Voter, VoterSet};
 pub use values::outcome::open_report::OpenReport;
 
 // These paths are as stable as the others. They are hidden only to keep the lists of the front page short.
-// cargo-semver-checks must still see them, or it would not compare their methods, fields, and variants.
-#[cfg_attr(not(semver_checks), doc(hidden))]
+#[doc(hidden)]
 pub use bare_log::{
     AppendError, Appended, CleaningFailure, CloseError, CloseReport, DeleteError, DirError, EpochEnd,
     EpochError, Evidence, Fenced, FetchAnswer, FetchError, FetchOutcome, Fetched, FollowerAppend, Isolation,
@@ -152,7 +151,7 @@ pub use bare_log::{
     TruncateError, ValidAfter, Validity, VoteOutcome, WaitError, Watch,
 };
 #[allow(deprecated, reason = "for programs of earlier releases")]
-#[cfg_attr(not(semver_checks), doc(hidden))]
+#[doc(hidden)]
 pub use deprecated::{Cut, FlushError, HighWatermarkError, ValidBehind};
 
 /// The crate of [`Bytes`], and of the buffers of [`io::File`].

@@ -24,9 +24,6 @@ mod model;
 mod node;
 mod observability;
 mod open;
-#[cfg(target_os = "linux")]
-#[rustfmt::skip]
-mod released_paths;
 mod replication;
 mod snapshot;
 mod task;
