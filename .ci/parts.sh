@@ -98,7 +98,7 @@ engine_parts() {
     part full-load evening 20 "Under ten minutes of full load, three voters keep their leader, and memory, disk, and lag become level" \
         cargo run --locked --release -p kraftlog-benches --bin growth -- soak 600
     part load-memory evening 1 "Eight loads on 16 threads leave little more memory than on one" \
-        test_crate kraftlog --test behaviour --no-capture --run-ignored=only loader::memory::
+        test_crate kraftlog-core --test behaviour --no-capture --run-ignored=only loader::memory::
 }
 
 rescue_parts() {
@@ -187,12 +187,12 @@ with() { # NAME=VALUE... COMMAND...: as `env`, but also for functions
     "$@"
 }
 
-engine_test() { with_seeds "0..$1" test_crate kraftlog --test behaviour "${@:2}"; } # COUNT-OF-SEEDS FILTER...
+engine_test() { with_seeds "0..$1" test_crate kraftlog-core --test behaviour "${@:2}"; } # COUNT-OF-SEEDS FILTER...
 
-optimized_test() { nextest --cargo-profile crash -p kraftlog -p kraftlog-tests "$@"; }
+optimized_test() { nextest --cargo-profile crash -p kraftlog-core -p kraftlog-tests "$@"; }
 
 # With a test among its targets, the build has the features of `optimized_test`.
-build_optimized_programs() { cargo build --locked --profile crash -p kraftlog -p kraftlog-tests --bins --test crash; }
+build_optimized_programs() { cargo build --locked --profile crash -p kraftlog-core -p kraftlog-tests --bins --test crash; }
 
 crash() { # ARGUMENT...
     build_optimized_programs
@@ -291,7 +291,7 @@ features() {
     local choice
     share_openssl
     for choice in kraftlog-codecs/{,gzip,snappy,lz4,zstd,serde} kraftlog-io/{,uring,testing,sim} kraftlog/{,uring,sim,metrics,serde,loader,image} \
-        $(each_feature kraftlog-core engine/core) kraftlog-tools/{,loader,image} kraftlog-backup/ kraftlog-cli/{,observe}; do
+        $(each_feature kraftlog-core engine) kraftlog-tools/{,loader,image} kraftlog-backup/ kraftlog-cli/{,observe}; do
         CARGO_INCREMENTAL=0 cargo check --locked --target-dir "$TARGET_DIR/features" -p "${choice%/*}" --no-default-features --features "${choice#*/}"
     done
 }

@@ -55,7 +55,7 @@ pub fn shown(time: Duration) -> String {
     }
 }
 
-/// In this time, the log writes its zeros ahead (`PAUSE` in `engine/core/src/lane/log_lane/zeros.rs` is shorter), so that the other side does not
+/// In this time, the log writes its zeros ahead (`PAUSE` in `engine/src/lane/log_lane/zeros.rs` is shorter), so that the other side does not
 /// pay for it.
 pub const REST_AFTER_BURST: Duration = Duration::from_millis(40);
 

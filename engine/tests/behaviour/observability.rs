@@ -343,6 +343,6 @@ fn every_span_has_the_name_and_the_fields_in_the_documentation() {
     assert_eq!(recovered.0.target(), "kraftlog::recover::run");
 
     let mut in_source = BTreeSet::new();
-    spans_in_source(&Path::new(env!("CARGO_MANIFEST_DIR")).join("core/src"), &mut in_source);
+    spans_in_source(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"), &mut in_source);
     assert_eq!(in_source, listed("Spans").into_keys().collect());
 }

@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 /// Where that space ends. A file has one writer, so no order between threads is needed.
 #[derive(Debug, Default)]
 pub(super) struct PreparedSpace {
-    /// The engine keeps it too, as `zeroed` in `engine/core/src/files/active_segment.rs`, to know when zeros are missing.
+    /// The engine keeps it too, as `zeroed` in `engine/src/files/active_segment.rs`, to know when zeros are missing.
     written: AtomicU64,
     durable: AtomicU64,
     /// The engine keeps this too, but for each file system.

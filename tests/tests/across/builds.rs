@@ -6,7 +6,7 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 
-const ENGINE: [&str; 5] = ["kraftlog", "kraftlog_core", "kraftlog_io", "kraftlog_image", "kraftlog_codecs"];
+const ENGINE: [&str; 4] = ["kraftlog_core", "kraftlog_io", "kraftlog_image", "kraftlog_codecs"];
 
 /// One other feature of a small crate is enough to build all that depends on it again.
 #[test]
@@ -47,7 +47,7 @@ fn the_plain_commands_find_the_engine() {
     assert_eq!(Plan::of("test-engine").units(), Plan::of("test").units());
 
     // `cargo doc --open` opens the first page.
-    assert_eq!(Plan::of("doc").roots().next().unwrap()["target"]["name"], "kraftlog");
+    assert_eq!(Plan::of("doc").roots().next().unwrap()["target"]["name"], "kraftlog_core");
 
     assert!(Plan::of("test").targets().is_superset(&["behaviour", "crash"].into()));
     assert_eq!(Plan::of("build --example cluster").targets(), ["cluster"].into());
@@ -75,11 +75,9 @@ fn the_plain_commands_give_the_whole_program_without_the_simulated_disk() {
 /// Cargo passes the options of criterion to each program that it runs, and the harness of tests refuses them.
 #[test]
 fn cargo_bench_runs_each_criterion_benchmark_and_nothing_else() {
-    let sources = files(&root().join("benches/benches"), ".rs");
+    let sources = files(&root().join("benches/criterion/benches"), ".rs");
     let names = BTreeSet::from_iter(sources.iter().map(|file| file.file_stem().unwrap().to_str().unwrap()));
     assert!(!names.is_empty());
-
-    assert_eq!(Plan::of("bench -p kraftlog-benches").targets(), names);
 
     let plan = Plan::of("bench");
     assert_eq!(plan.targets(), names);

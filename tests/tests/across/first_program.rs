@@ -12,6 +12,6 @@ fn the_front_page_of_the_engine_has_the_program_of_the_readme() {
 
     let comment: String =
         program.lines().map(|line| format!("//! {line}").trim_end().to_owned() + "\n").collect();
-    let page = "engine/core/src/lib.rs";
+    let page = "engine/src/lib.rs";
     assert!(read(page).contains(&comment), "{page} must have these lines:\n{comment}");
 }

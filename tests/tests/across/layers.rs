@@ -38,7 +38,7 @@ const LAYERS: [(&str, &[&str]); 9] = [
         ],
     ),
     (
-        "engine/core",
+        "engine",
         &[
             "values",
             "sync",
@@ -69,7 +69,7 @@ const LAYERS: [(&str, &[&str]); 9] = [
         ],
     ),
     ("operators/tools", &["plan_id", "offline", TOOLS]),
-    ("engine", &[]),
+    ("operators/kraftlog", &[]),
     (
         "operators/replica",
         &[
@@ -150,7 +150,7 @@ fn each_part_of_recovery_imports_only_from_those_before_it() {
     };
 
     let mut seen = BTreeSet::new();
-    for (from, imported) in imports("engine/core") {
+    for (from, imported) in imports("engine") {
         let Some(own) = part(&from) else { continue };
         let later = imported.iter().find(|to| part(to).is_some_and(|other| other > own));
         assert_eq!(later, None, "{from:?}");
@@ -206,7 +206,7 @@ fn circles(folder: &str) -> Vec<String> {
 
 #[test]
 fn the_path_of_a_file_tells_what_runs_it() {
-    let sources = sources_of("engine/core");
+    let sources = sources_of("engine");
     for (module, _) in sources.iter().filter(|(_, text)| text.contains("impl LogLane")) {
         assert!(module.join("/").starts_with("lane/log_lane/"), "{module:?} has functions of the log lane");
     }
@@ -214,7 +214,7 @@ fn the_path_of_a_file_tells_what_runs_it() {
 
 #[test]
 fn the_quorum_uses_only_the_named_steps_of_the_log() {
-    let mut sources = sources_of("engine/core");
+    let mut sources = sources_of("engine");
     sources.retain(|module, _| module.first().is_some_and(|folder| folder == "quorum"));
     assert!(!sources.is_empty());
 
@@ -274,22 +274,6 @@ fn no_command_reads_a_store_by_itself() {
     }
 }
 
-#[test]
-fn the_crate_kraftlog_exports_each_public_name_of_the_engine_and_the_tools() {
-    let names = |folder| {
-        let root = &sources_of(folder)[&Module::new()];
-        let code = String::from_iter(root.lines().filter(|line| !line.trim_start().starts_with(['/', '#'])));
-        let items = code.split(';').filter_map(|item| Some(item.split_once("pub ")?.1));
-        let words = items
-            .flat_map(|item| item.split(','))
-            .filter_map(|path| path.rsplit([' ', ':', '{', '}']).find(|word| !word.is_empty()));
-        BTreeSet::from_iter(words.map(str::to_owned))
-    };
-
-    let missing = &(&names("engine/core") | &names("operators/tools")) - &names("engine");
-    assert_eq!(Vec::from_iter(missing), ["internal"]);
-}
-
 /// The other crates use only the public API of the engine.
 #[test]
 fn only_the_tools_import_the_hidden_module() {
@@ -307,10 +291,6 @@ fn only_the_tools_import_the_hidden_module() {
 /// The text of each file, except files that have only tests.
 fn sources_of(folder: &str) -> BTreeMap<Module, String> {
     let top = root().join(folder).join("src");
-    if let Ok(only_file) = std::fs::read_to_string(top.with_file_name("lib.rs")) {
-        return BTreeMap::from([(Module::new(), only_file)]);
-    }
-
     let (mut sources, mut folders) = (BTreeMap::new(), vec![(top, Module::new())]);
     while let Some((folder, parent)) = folders.pop() {
         for entry in std::fs::read_dir(folder).expect("a folder") {

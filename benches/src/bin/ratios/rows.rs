@@ -21,7 +21,7 @@ use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// After this time without an append, a snapshot is written at full speed (`engine/core/src/lane/pace.rs`).
+/// After this time without an append, a snapshot is written at full speed (`engine/src/lane/pace.rs`).
 pub(crate) const QUIET: Duration = Duration::from_millis(1100);
 
 /// Adds the rows of one part of the table for one back end.

@@ -1,4 +1,4 @@
-//! One test for each row of the table in `engine/core/src/recover/mod.rs`.
+//! One test for each row of the table in `engine/src/recover/mod.rs`.
 
 use super::state_file::{edit_state, remove_hints};
 use crate::support::{Place, append, batch, big_batch, case, chain, lead};

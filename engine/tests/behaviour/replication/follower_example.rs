@@ -42,7 +42,7 @@ fn text_of_follow(source: &str) -> &str {
 
 #[test]
 fn the_follower_of_these_tests_is_the_one_in_the_guide() {
-    let page = include_str!("../../../core/src/log/handle.rs");
+    let page = include_str!("../../../src/log/handle.rs");
     let page: String =
         page.lines().map(|line| line.strip_prefix("/// ").unwrap_or("").to_string() + "\n").collect();
     assert_eq!(text_of_follow(&page), text_of_follow(include_str!("follower_example.rs")));

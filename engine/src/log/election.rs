@@ -1,0 +1,83 @@
+//! The election of this node, and its answer to a candidate. The rules are in `contents/vote.rs`; `lane/log_lane/vote.rs` applies them and writes the file.
+
+use crate::contents::vote::VoteChange;
+use crate::log::handle::MetadataLog;
+use crate::sync::blocking::block_on;
+use crate::values::election::Election;
+use crate::values::ids::Epoch;
+use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
+use crate::values::position::EpochEnd;
+use kraftlog_codecs::quorum::Vote;
+
+impl MetadataLog {
+    /// Epoch, vote, and leader, as far as they are durable. As in Kafka, a node is in the last epoch of its log if `quorum-state` has an older one.
+    pub fn election(&self) -> Election {
+        let shared = self.shared();
+        shared
+            .log_queue
+            .with(|order, _| shared.contents.with(|contents| order.election(shared.config.node_id, contents)))
+    }
+
+    /// True if the node is in a newer epoch, or is storing one.
+    pub(crate) fn has_passed(&self, epoch: Epoch) -> bool {
+        self.shared().log_queue.with(|order, _| order.has_passed(epoch))
+    }
+
+    /// Decides on a Vote request by Kafka's rules, and records the result in `quorum-state`. `position` is the last epoch and the
+    /// end of the candidate's log. A node that becomes candidate votes for itself with this call, too. It must take the
+    /// [`position`](MetadataLog::position) for its requests after that: a truncation that began earlier can make its log shorter.
+    ///
+    /// The logs are compared and the vote is written in one step, after the appends that were queued before. A newer epoch is
+    /// recorded also if the vote is refused, and ends the older ones as [`QuorumStateFile::write`](crate::QuorumStateFile::write)
+    /// does. On return the result is durable. A pre-vote records no vote, so do not use this call for it.
+    ///
+    /// ```
+    /// use kraftlog::bare_log::{EpochEnd, MetadataDir, MetadataLog, VoteOutcome};
+    /// use kraftlog::codecs::{quorum::Vote, uuid::Uuid};
+    /// use kraftlog::{Epoch, LogConfig, NodeId, Offset};
+    ///
+    /// # let temporary = tempfile::tempdir()?;
+    /// # let dir = MetadataDir::open_blocking(temporary.path(), kraftlog::io::BackendChoice::Portable)?;
+    /// let (log, _) = MetadataLog::open_blocking(dir, LogConfig::default())?;
+    /// let position = EpochEnd { epoch: Epoch(4), end_offset: Offset(100) };
+    /// let [first, second] = [2, 3].map(|id| Vote { id, directory_id: Uuid::ZERO });
+    /// assert_eq!(log.vote_blocking(Epoch(5), first, position)?, VoteOutcome::Granted);
+    /// assert_eq!(log.vote_blocking(Epoch(5), second, position)?, VoteOutcome::VotedAlready(NodeId(2)));
+    /// # log.close_blocking()?;
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
+    /// # Errors
+    /// [`QuorumWriteError`] if the file could not be written. Do not grant the vote then.
+    ///
+    /// # Cancel safety
+    /// The vote may be recorded anyway. The same request can be repeated.
+    pub async fn vote(
+        &self,
+        epoch: Epoch,
+        candidate: Vote,
+        position: EpochEnd,
+    ) -> Result<VoteOutcome, QuorumWriteError> {
+        self.shared().check_open()?;
+        if candidate.id < 0 || position.epoch == epoch || !position.is_possible_in(epoch) {
+            return Ok(VoteOutcome::InvalidRequest);
+        }
+        self.change_vote(epoch, VoteChange::Request { candidate, position }).await
+    }
+
+    /// As [`vote`](MetadataLog::vote), blocking this thread.
+    ///
+    /// # Errors
+    /// Those of [`vote`](MetadataLog::vote).
+    ///
+    /// # Panics
+    /// Inside an async context, if the runtime can detect it.
+    pub fn vote_blocking(
+        &self,
+        epoch: Epoch,
+        candidate: Vote,
+        position: EpochEnd,
+    ) -> Result<VoteOutcome, QuorumWriteError> {
+        block_on(&*self.shared().rt, self.vote(epoch, candidate, position))
+    }
+}
