@@ -5,8 +5,9 @@
 
 use crate::quorum::{Reader, format_voter};
 use crate::runtime::Runtime;
+use kraftlog::bare_log::MetadataDir;
 use kraftlog::quorum::{Leadership, Member};
-use kraftlog::{Epoch, LogConfig, MetadataDir, MetadataLog, NodeId};
+use kraftlog::{Epoch, LogConfig, MetadataLog, NodeId};
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_io::BoxFuture;
 use kraftlog_io::sim::Machine;

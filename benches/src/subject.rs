@@ -3,10 +3,11 @@
 use crate::input::Records;
 use crate::place::must;
 use crate::runtime::Runtime;
+use kraftlog::bare_log::{Isolation, MetadataDir, Ticket};
 use kraftlog::image::{Image, Replayer};
 use kraftlog::offline::snapshot_image;
 use kraftlog::snapshot::{SnapshotFile, fold_file};
-use kraftlog::{Epoch, Isolation, LogConfig, MetadataDir, MetadataLog, Offset, SnapshotId, Ticket};
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, SnapshotId};
 use kraftlog_codecs::batch::{Batch, Batches};
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_io::{BackendChoice, ThreadRt, atomic};

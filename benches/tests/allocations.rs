@@ -5,8 +5,9 @@
 #![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
 
 use allocation_counter::measure;
+use kraftlog::bare_log::Replayed;
 use kraftlog::bootstrap::ReplayedState;
-use kraftlog::{MetadataLog, Replayed, SnapshotId};
+use kraftlog::{MetadataLog, SnapshotId};
 use kraftlog_benches::bootstrap;
 use kraftlog_benches::input::{Records, batch_of};
 use kraftlog_benches::one_thread::{EPOCH, open_log};

@@ -22,10 +22,7 @@
 //! After a failed sync, each write fails with [`Fenced`] as its cause. The types for snapshots are in
 //! [`snapshot`](crate::snapshot).
 //!
-//! Each name of this module also works at the root of the crate, such as `kraftlog::MetadataLog`.
-//!
-#![cfg_attr(feature = "loader", doc = "[`Member`]: crate::Member")]
-#![cfg_attr(not(feature = "loader"), doc = "[`Member`]: crate#features")]
+//! [`Member`]: crate::Member
 
 // The name of this module is not `log`: after `use kraftlog::*`, that name would hide the crate `log`.
 

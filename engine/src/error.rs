@@ -7,35 +7,22 @@ use std::fmt;
 
 /// Any error of the engine. `?` converts the others into it, and [`kind`](EngineError::kind) says what to do.
 ///
-/// Its text and its `source` are those of the error inside, to which it may add the [`record_index`](EngineError::record_index).
+/// Its text and its `source` are those of the error inside.
 /// `{:#}` also prints the causes, and so does `Debug`, which is what a `main` function shows.
 pub struct EngineError {
     kind: ErrorKind,
-    /// For the errors whose released form has no field for it.
-    record_index: Option<usize>,
     inner: Box<dyn Error + Send + Sync>,
 }
 
 impl EngineError {
     /// Wraps an error of your own, such as a timeout of your network.
     pub fn new(kind: ErrorKind, error: impl Into<Box<dyn Error + Send + Sync>>) -> EngineError {
-        EngineError { kind, record_index: None, inner: error.into() }
+        EngineError { kind, inner: error.into() }
     }
 
     /// What the caller can do.
     pub fn kind(&self) -> ErrorKind {
         self.kind
-    }
-
-    /// Which record of an append has caused a `QuorumError::Conflict` or `QuorumError::NotUnderstood`. The first
-    /// has index 0. The other refusals of one record have a field `index`.
-    pub fn record_index(&self) -> Option<usize> {
-        self.record_index
-    }
-
-    #[cfg(feature = "loader")]
-    pub(crate) fn about_record(self, index: usize) -> EngineError {
-        EngineError { record_index: Some(index), ..self }
     }
 
     /// The error inside, if it has this type.
@@ -46,9 +33,6 @@ impl EngineError {
 
 impl fmt::Display for EngineError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(index) = self.record_index {
-            write!(f, "record {index} of this append: ")?;
-        }
         write!(f, "{}", self.inner)?;
         if f.alternate() {
             for cause in std::iter::successors(self.source(), |cause| (*cause).source()) {
@@ -126,7 +110,5 @@ convert!(io_kind => kraftlog_io::IoError);
 convert!(lock_kind => kraftlog_io::lock::LockError);
 convert!(backend_kind => kraftlog_io::BackendError);
 
-#[cfg(feature = "loader")]
 convert!(|error| error.kind() => crate::loader::LoadError);
-#[cfg(feature = "loader")]
 convert!(|_| ErrorKind::Refused => kraftlog_image::ReplayError, kraftlog_image::WriteError);

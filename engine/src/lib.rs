@@ -14,8 +14,7 @@
 //!
 //! This node is the only voter of a new cluster, in a temporary directory of the crate `tempfile`.
 //!
-#![cfg_attr(feature = "loader", doc = "```")]
-#![cfg_attr(not(feature = "loader"), doc = "```ignore")]
+//! ```
 //! use kraftlog::codecs::metadata::TopicRecord;
 //! use kraftlog::prelude::*;
 //!
@@ -51,15 +50,9 @@
 //! | [`quorum`] | The messages between members, and subscriptions to the committed records. |
 //! | [`NodeConfig`] | The settings of a node, also from its `server.properties`. |
 //! | [`FormatRequest`](format::FormatRequest) | Describes the format of a new node. |
-//! | [`Loader`] | Keeps the state of the cluster current, and writes snapshots. |
+//! | [`Loader`](loader::Loader) | Keeps the state of the cluster current, and writes snapshots. |
 //! | [`ErrorKind`] | Says what a caller can do about an error. |
 //! | [`bare_log`] | [`MetadataLog`], the log below a member, with its results and errors. It is for records or a consensus of your own. |
-//!
-#![cfg_attr(feature = "loader", doc = "[`Loader`]: loader::Loader")]
-#![cfg_attr(
-    not(feature = "loader"),
-    doc = "[`Member`]: #features\n[`Leadership`]: #features\n[`Commit`]: #features\n[`quorum`]: #features\n[`Loader`]: #features"
-)]
 //!
 //! # Threads and runtimes
 //!
@@ -72,13 +65,12 @@
 //!
 //! # Features
 //!
-//! - `loader` (default): `Member` and the rest of the module `quorum`. Also the modules `image`, the state of
-//!   a cluster; `loader`, which keeps it current and writes snapshots; and `prelude`.
 //! - `uring` (default): the io_uring back end, on Linux with glibc. See [`io::BackendChoice`] for how one is
 //!   chosen.
 //! - `sim`: the simulated machine, for tests.
 //! - `metrics`: gives the [`Metrics`] of a log, and those of a member, to the recorder of the `metrics` crate.
 //! - `serde`: `Serialize` and `Deserialize` for the messages of `quorum`.
+//! - `loader` has no effect.
 #![forbid(unsafe_code)]
 
 mod alone;
@@ -86,7 +78,6 @@ pub mod bare_log;
 pub mod bootstrap;
 mod contents;
 pub mod control;
-mod deprecated;
 mod error;
 mod files;
 pub mod format;
@@ -98,16 +89,13 @@ pub mod inspect;
 #[allow(missing_docs, reason = "it is no part of the API")]
 pub mod internal;
 mod lane;
-#[cfg(feature = "loader")]
 pub mod loader;
 mod log;
 #[cfg(all(test, loom))]
 mod loom_models;
 mod metrics;
 pub mod node;
-#[cfg(feature = "loader")]
 pub mod prelude;
-#[cfg(feature = "loader")]
 pub mod quorum;
 mod recover;
 pub mod scram;
@@ -122,7 +110,6 @@ pub use contents::log::Ends;
 pub use error::EngineError;
 pub use metrics::{Metrics, latency::LatencyHistogram};
 pub use node::NodeConfig;
-#[cfg(feature = "loader")]
 pub use quorum::{Commit, Leadership, Member};
 pub use values::config::LogConfig;
 #[doc(alias("fallocate"))]
@@ -139,19 +126,8 @@ pub use values::ids::{Endpoint, NodeId, Offset, Voter, VoterSet};
 #[doc(alias("crash recovery"))]
 pub use values::outcome::open_report::OpenReport;
 
-// These paths are as stable as the others. They are hidden only to keep the lists of the front page short.
-#[doc(hidden)]
-pub use bare_log::{
-    AppendError, Appended, CleaningFailure, CloseError, CloseReport, DeleteError, DirError, EpochEnd,
-    EpochError, Evidence, Fenced, FetchAnswer, FetchError, FetchOutcome, Fetched, FollowerAppend, Isolation,
-    LeadError, Leader, LeaderChangeError, LogConfigError, LostEnd, MetadataDir, MetadataLog, NoSpace,
-    OpenError, OutdatedVote, Permit, QuorumStateFile, QuorumWriteError, ReadError, Replay, ReplayBatch,
-    ReplayConflict, ReplayError, Replayed, RetentionHold, Role, Scanned, StateFault, Ticket, TornTail,
-    TruncateError, ValidAfter, Validity, VoteOutcome, WaitError, Watch,
-};
-#[allow(deprecated, reason = "for programs of earlier releases")]
-#[doc(hidden)]
-pub use deprecated::{Cut, FlushError, HighWatermarkError, ValidBehind};
+#[doc(no_inline)]
+pub use bare_log::{EpochEnd, FetchAnswer, Leader, MetadataLog};
 
 /// The crate of [`Bytes`], and of the buffers of [`io::File`].
 pub use bytes;
@@ -161,7 +137,6 @@ pub use bytes::Bytes;
 /// Bytes and values of Kafka's files, for callers that encode and decode records.
 pub use kraftlog_codecs as codecs;
 /// The state of a cluster.
-#[cfg(feature = "loader")]
 pub use kraftlog_image as image;
 /// Disks, back ends and the runtime of lanes.
 pub use kraftlog_io as io;

@@ -4,10 +4,11 @@
 #![cfg(target_os = "linux")]
 #![expect(clippy::unwrap_used, reason = "a test fails with a panic")]
 
+use kraftlog::bare_log::{AppendError, MetadataDir};
 use kraftlog::io::rt::block_on;
 use kraftlog::io::{BackendChoice, ThreadRt};
 use kraftlog::node::{Node, NodeConfig, StartOptions};
-use kraftlog::{AppendError, Epoch, ErrorKind, LogConfig, MetadataDir, MetadataLog, Offset};
+use kraftlog::{Epoch, ErrorKind, LogConfig, MetadataLog, Offset};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::fs::File;
@@ -117,7 +118,7 @@ fn a_start_and_an_open_need_few_handles_although_their_work_runs_together() {
     assert_eq!(log.end_offset(), Offset(60));
     handles.extend(std::iter::from_fn(|| File::open("/dev/null").ok()));
     handles.truncate(handles.len() - FREE_MAX);
-    let reads = (0..59).map(|from| log.read(Offset(from), kraftlog::Isolation::Uncommitted, 1));
+    let reads = (0..59).map(|from| log.read(Offset(from), kraftlog::bare_log::Isolation::Uncommitted, 1));
     for (from, read) in (0..).zip(kraftlog::io::rt::block_on(kraftlog::io::together(reads.collect()))) {
         assert_eq!(read.unwrap().start, Offset(from));
     }
@@ -133,7 +134,9 @@ fn small_reads_of_many_logs_keep_few_handles_and_give_them_back_for_an_append() 
     let limits = getrlimit(Resource::Nofile);
     setrlimit(Resource::Nofile, Rlimit { current: Some(256), ..limits }).unwrap();
     let all_handles = || Vec::from_iter(std::iter::from_fn(|| File::open("/dev/null").ok()));
-    let read = |log: &MetadataLog, from| log.read_blocking(Offset(from), kraftlog::Isolation::Uncommitted, 1);
+    let read = |log: &MetadataLog, from| {
+        log.read_blocking(Offset(from), kraftlog::bare_log::Isolation::Uncommitted, 1)
+    };
 
     let dirs = [(); LOGS].map(|()| tempfile::tempdir().unwrap());
     let logs = dirs.each_ref().map(|dir| {
@@ -176,7 +179,7 @@ fn no_removed_segment_is_open_when_free_before_returns() {
 
     for offset in (0..40).map(Offset) {
         log.append_records_and_wait(log.last_epoch(), ["record"]).unwrap();
-        log.read_blocking(offset, kraftlog::Isolation::Uncommitted, 1).unwrap();
+        log.read_blocking(offset, kraftlog::bare_log::Isolation::Uncommitted, 1).unwrap();
     }
     block_on(log.free_before(Offset(39))).unwrap();
 

@@ -19,7 +19,6 @@
 
 use kafka_protocol::records::{Compression, Record, RecordBatchEncoder, RecordEncodeOptions, TimestampType};
 use kraftlog::io::sim::Machine;
-use kraftlog::{Epoch, LogConfig, MetadataDir, MetadataLog, Offset, SnapshotId};
 use kraftlog_codecs::batch::{Batch, Batches, HEADER_BYTES};
 use kraftlog_codecs::metadata::{ClusterIdRecord, MetadataRecord};
 use kraftlog_codecs::quorum::{QuorumState, VersionData};
@@ -31,6 +30,8 @@ use kraftlog_tests::image::history::History;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, SnapshotId};
+use kraftlog::bare_log::MetadataDir;
 
 /// Larger seeds make the fuzzer slow and the repository large.
 const SEED_BYTES_MAX: usize = 4096;

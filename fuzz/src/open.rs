@@ -3,15 +3,13 @@
 
 use crate::dir::Dir;
 use kraftlog_codecs::batch::Batches;
-use kraftlog_core::{
-    DirError, Epoch, ErrorKind, Isolation, LogConfig, MetadataDir, MetadataLog, Offset, OpenError,
-    Preallocation, Role,
-};
 use kraftlog_io::BackendReport;
 use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
 use std::collections::BTreeMap;
 use std::error::Error;
 use std::path::{Path, PathBuf};
+use kraftlog_core::bare_log::{DirError, Isolation, MetadataDir, OpenError, Role};
+use kraftlog_core::{Epoch, ErrorKind, LogConfig, MetadataLog, Offset, Preallocation};
 
 const NODE: &str = "/node";
 /// NoOpRecord: frame version, type, version, no tagged fields.
@@ -148,7 +146,7 @@ async fn read_all(log: &MetadataLog) {
     }
     let mut replay = log.replay(None);
     while let Ok(replayed) = replay.next().await {
-        if matches!(replayed, kraftlog_core::Replayed::CaughtUp(_)) {
+        if matches!(replayed, kraftlog_core::bare_log::Replayed::CaughtUp(_)) {
             break;
         }
     }

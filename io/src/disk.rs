@@ -23,9 +23,6 @@ use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::Arc;
 
-#[allow(deprecated, reason = "for programs of earlier releases")]
-pub use crate::deprecated::LocalFuture;
-
 /// A future that is `Send`. A disk needs one box for each operation (a group of appends, a read of 256 KiB), never one for
 /// each record.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;

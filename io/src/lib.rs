@@ -81,7 +81,6 @@ pub mod sim;
 pub mod task;
 
 #[cfg(unix)]
-mod deprecated;
 #[cfg(unix)]
 mod executor;
 #[cfg(unix)]

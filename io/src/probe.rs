@@ -16,9 +16,6 @@ use std::path::Path;
 /// The environment variable that [`BackendChoice::from_env_or`] reads.
 pub const BACKEND_ENV: &str = "KRAFTLOG_IO";
 
-/// The name of an empty file that an earlier release can leave in a directory after a crash. Nothing reads it.
-pub const PROBE_FILE: &str = "kraftlog.probe";
-
 /// The back end of lanes on threads. A [task](crate::LocalExecutor) appends through the ring of its runtime
 /// only with `Uring`, and otherwise through a helper thread.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]

@@ -17,8 +17,6 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
-#[allow(deprecated, reason = "for programs of earlier releases")]
-pub use crate::deprecated::BoxFuture;
 pub use crate::executor::block_on;
 
 /// A future that stays on its thread.

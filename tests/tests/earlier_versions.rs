@@ -4,6 +4,7 @@
 
 mod support;
 
+use kraftlog::bare_log::{Isolation, MetadataDir, Replayed, Role, Scanned};
 use kraftlog::codecs::batch::Batches;
 use kraftlog::codecs::metadata::{MetadataRecord, TopicRecord};
 use kraftlog::codecs::properties::Properties;
@@ -11,10 +12,7 @@ use kraftlog::codecs::uuid::Uuid;
 use kraftlog::io::BackendChoice;
 use kraftlog::io::rt::block_on;
 use kraftlog::node::{Node, NodeConfig, StartOptions};
-use kraftlog::{
-    Epoch, Isolation, LogConfig, MetadataDir, MetadataLog, NodeId, Offset, Replayed, Role, Scanned,
-    SnapshotId, VoterSet,
-};
+use kraftlog::{Epoch, LogConfig, MetadataLog, NodeId, Offset, SnapshotId, VoterSet};
 use kraftlog_tests::fixtures;
 use std::collections::BTreeMap;
 use std::path::Path;

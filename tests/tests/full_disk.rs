@@ -12,13 +12,11 @@
 mod alone;
 mod support;
 
+use kraftlog::bare_log::{AppendError, CloseError, EpochError, Isolation, OpenError, QuorumWriteError};
 use kraftlog::codecs::quorum::{QuorumState, VersionData};
 use kraftlog::io::{IoError, IoErrorKind};
 use kraftlog::snapshot::SnapshotWriteError;
-use kraftlog::{
-    AppendError, CloseError, Epoch, EpochError, ErrorKind, Isolation, MetadataLog, OpenError,
-    QuorumWriteError, SnapshotId,
-};
+use kraftlog::{Epoch, ErrorKind, MetadataLog, SnapshotId};
 use std::error::Error;
 use std::path::PathBuf;
 use std::process::Command;

@@ -7,8 +7,9 @@
 #![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
 
 use bytes::{Bytes, BytesMut};
+use kraftlog::bare_log::{AppendError, MetadataDir};
 use kraftlog::snapshot::SnapshotWriteError;
-use kraftlog::{AppendError, Epoch, LogConfig, MetadataDir, MetadataLog, SnapshotId};
+use kraftlog::{Epoch, LogConfig, MetadataLog, SnapshotId};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_io::rt::block_on;
 use kraftlog_io::{

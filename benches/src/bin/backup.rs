@@ -1,7 +1,8 @@
 //! `backup KRAFTLOG`: measures the command `backup` of that program beside `tar czf`, and the size of a day of backups. It needs GNU time.
 //! It updates its rows of `docs/performance.md`.
 
-use kraftlog::{Epoch, LogConfig, MetadataDir, MetadataLog, SnapshotId};
+use kraftlog::bare_log::MetadataDir;
+use kraftlog::{Epoch, LogConfig, MetadataLog, SnapshotId};
 use kraftlog_benches::cluster;
 use kraftlog_benches::input::TIMESTAMP;
 use kraftlog_benches::page::{self, Figure};

@@ -1,7 +1,8 @@
 //! `kraftlog bench`: the verdict on a disk, and the files that it must not leave. No test looks at a duration.
 
 use super::support::{DYNAMIC, Place, Running, ending_signals, left_overs};
-use kraftlog_core::{LogConfig, MetadataDir, MetadataLog};
+use kraftlog_core::bare_log::MetadataDir;
+use kraftlog_core::{LogConfig, MetadataLog};
 use kraftlog_io::BackendChoice;
 use rustix::process::Signal;
 #[cfg(target_os = "linux")]

@@ -1,7 +1,8 @@
 //! A voter refuses a log of a real Kafka that has lost its end, and opens it after the commands that are advised.
 
 use super::support::{DYNAMIC, Place};
-use kraftlog_core::{Evidence, LogConfig, MetadataDir, MetadataLog, Offset, OpenError, OpenReport};
+use kraftlog_core::bare_log::{Evidence, MetadataDir, OpenError};
+use kraftlog_core::{LogConfig, MetadataLog, Offset, OpenReport};
 use kraftlog_io::BackendChoice;
 
 /// The log of node 3 in `d1` ended at offset 1199, and has lost its last batch. `copy` has all records.

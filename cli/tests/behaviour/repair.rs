@@ -3,8 +3,9 @@
 use super::check_start_table::prepared;
 use super::support::Place;
 use super::verify::{names, node_tree, unchanged_json};
+use kraftlog_core::bare_log::MetadataDir;
 use kraftlog_core::io::{BackendChoice, rt};
-use kraftlog_core::{LogConfig, MetadataDir, MetadataLog};
+use kraftlog_core::{LogConfig, MetadataLog};
 use std::os::unix::fs::MetadataExt;
 
 const KEPT: &str = "d/__cluster_metadata-0/kraftlog.repair-1";

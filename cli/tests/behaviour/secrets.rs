@@ -11,12 +11,13 @@ use kraftlog_codecs::metadata::{
 };
 use kraftlog_codecs::properties::{Properties, entries};
 use kraftlog_codecs::tagged::UnknownTags;
+use kraftlog_core::Offset;
+use kraftlog_core::bare_log::Isolation;
 use kraftlog_core::format::FormatRequest;
 use kraftlog_core::node::NodeConfig;
 use kraftlog_core::quorum::Member;
 use kraftlog_core::settings::Settings;
 use kraftlog_core::snapshot::SnapshotFile;
-use kraftlog_core::{Isolation, Offset};
 use kraftlog_io::rt::block_on;
 use std::collections::BTreeSet;
 use std::fmt::Debug;

@@ -3,8 +3,9 @@
 use super::support::{DIR_A, DIR_B, ID, OTHER_ID, Place, STATIC, TWO_DIRS, case_bytes, control_batch};
 use super::verify::{names, unchanged_json};
 use kraftlog_codecs::control::{ControlRecord, Endpoint, Voter, Voters};
+use kraftlog_core::bare_log::MetadataDir;
 use kraftlog_core::io::{BackendChoice, rt};
-use kraftlog_core::{LogConfig, MetadataDir, MetadataLog};
+use kraftlog_core::{LogConfig, MetadataLog};
 use serde_json::Value;
 
 const LOG: &str = "00000000000000000000.log";

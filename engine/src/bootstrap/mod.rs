@@ -33,8 +33,6 @@ pub use cluster_id::ClusterIdError;
 pub use error::{BootstrapError, FileFault};
 pub use find::{Bootstrap, BootstrapSource, BootstrapWarning};
 pub use kafka_split::KafkaLimit;
-#[allow(deprecated, reason = "for programs of earlier releases")]
-pub use replayed::TransactionOrderError;
 pub use replayed::{HistoryError, ReplayedState};
 pub use upgrade::{UpgradeError, metadata_version_upgrade};
 pub use writes::{BootstrapTooLarge, WRITE_RECORDS_MAX, bootstrap_writes};

@@ -122,7 +122,7 @@ impl ReplayedState {
         ReplayedState::default()
     }
 
-    /// Applies one step of a [`Replay`](crate::Replay). Pass all steps, in their order.
+    /// Applies one step of a [`Replay`](crate::bare_log::Replay). Pass all steps, in their order.
     ///
     /// # Errors
     /// [`HistoryError`]. The state cannot be used any more.
@@ -288,7 +288,3 @@ impl ReplayedState {
         self.open.map_or(self.committed, |(_, levels)| levels).version
     }
 }
-
-/// Transaction markers in a wrong order.
-#[deprecated(note = "use `HistoryError`")]
-pub type TransactionOrderError = HistoryError;

@@ -181,7 +181,6 @@ impl ControlHistory {
     }
 
     /// The voter set in force before the record at `offset`, or else the static voters.
-    #[cfg(feature = "loader")]
     pub(crate) fn voters_before(&self, offset: Offset) -> Option<&VoterSet> {
         self.voters.at_or_before(offset - 1).or(self.static_voters.as_ref())
     }

@@ -41,7 +41,7 @@ pub struct Ends {
     /// Changes whenever records are removed. So a truncation followed by an append differs from no change,
     /// although the offsets may be the same.
     pub generation: u64,
-    /// The log is [fenced](crate::Fenced): nothing more is written, and at most what is durable can be read.
+    /// The log is [fenced](crate::bare_log::Fenced): nothing more is written, and at most what is durable can be read.
     pub is_fenced: bool,
 }
 

@@ -11,7 +11,6 @@ use crate::values::ids::{Epoch, Offset};
 
 impl Contents {
     /// To be called before the epoch begins.
-    #[cfg(feature = "loader")]
     pub(crate) fn start_counting(&mut self, replicas: Replicas) {
         self.replicas = Some(replicas);
     }

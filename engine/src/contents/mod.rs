@@ -3,7 +3,6 @@
 //! Any thread runs this code. `log` has the one value, `Contents`, whose `check` asserts its invariants. `observed` has its lock; no
 //! queue is locked while that is held.
 
-#[cfg(feature = "loader")]
 pub(crate) mod backlog;
 pub(crate) mod catalog;
 pub(crate) mod checked;

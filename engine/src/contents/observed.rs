@@ -101,7 +101,6 @@ impl<T: View> Observed<T> {
         self.with(View::view)
     }
 
-    #[cfg(feature = "loader")]
     pub(crate) fn has_waiters(&self) -> bool {
         self.waiters.load(Ordering::Relaxed) > 0
     }

@@ -95,7 +95,6 @@ impl RecentBatches {
     }
 
     /// True if the batches of these offsets are cached, and have at most so many bytes.
-    #[cfg(feature = "loader")]
     pub(crate) fn has_within(&self, offsets: std::ops::Range<Offset>, bytes_max: usize) -> bool {
         let last = self.ends.get(self.count_up_to(offsets.end - 1));
         self.start_of_batch(offsets.start)

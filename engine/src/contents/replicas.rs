@@ -1,5 +1,4 @@
 //! What a leader knows of the other logs, and the offset that a majority of the voters has. No I/O.
-#![cfg_attr(not(feature = "loader"), allow(dead_code, reason = "only a `Leadership` counts fetches"))]
 
 use crate::contents::commit_times::CommitTimes;
 use crate::sync::budget::{Budget, Share};
@@ -42,7 +41,6 @@ pub(crate) struct Replicas {
 /// fetches at least twice a second.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
-#[cfg_attr(not(feature = "loader"), allow(unreachable_pub, reason = "the module `quorum` exports it"))]
 pub struct Replica {
     /// The node. A voter has the key of its entry in the voter set.
     pub key: ReplicaKey,

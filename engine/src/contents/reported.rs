@@ -4,7 +4,6 @@ use crate::contents::log::Contents;
 use crate::contents::role::RoleState;
 use crate::values::election::{Election, ReplicaKey, distinct_voters};
 use crate::values::ids::Voter;
-#[cfg(feature = "loader")]
 use crate::{contents::role::QuorumRole, values::ids::Epoch};
 
 /// What the events have said so far, and what only the member knows. The lock of the queue guards it.
@@ -28,7 +27,6 @@ pub(crate) struct VoterState {
     pub(crate) entries: Vec<Voter>,
 }
 
-#[cfg(feature = "loader")]
 impl Reported {
     pub(crate) fn new(key: ReplicaKey, contents: &Contents) -> Reported {
         let voters = VoterState::of(contents);

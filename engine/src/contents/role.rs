@@ -26,7 +26,7 @@ pub(crate) enum QuorumRole {
 }
 
 impl QuorumRole {
-    #[cfg(all(feature = "loader", feature = "metrics"))]
+    #[cfg(feature = "metrics")]
     pub(crate) const ALL: [QuorumRole; 10] = [
         QuorumRole::Leader,
         QuorumRole::Resigned,

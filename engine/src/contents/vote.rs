@@ -53,7 +53,6 @@ impl Forgotten {
 
 /// What happens to the file that marks a new voter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[cfg_attr(not(feature = "loader"), allow(dead_code, reason = "only a `Member` sets it"))]
 pub(crate) enum NewVoterMark {
     /// Sets `Records`, unless a vote in the first election has overtaken this operation.
     SetInEpochZero,
@@ -67,7 +66,6 @@ pub(crate) enum VoteChange {
     /// This state. If it repeats the stored vote without a leader, the stored leader stays.
     State(QuorumState),
     /// The epoch has begun. What is stored for it stays.
-    #[cfg_attr(not(feature = "loader"), allow(dead_code, reason = "only a `Member` asks for it"))]
     Enter,
     /// Another node leads. As in Kafka, the vote of the same epoch stays.
     Follow(NodeId),

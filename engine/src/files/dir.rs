@@ -19,7 +19,7 @@ use kraftlog_io::{
 };
 use std::future::poll_fn;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, OnceLock, Weak};
+use std::sync::{Arc, OnceLock};
 use std::task::Poll;
 
 /// Why a directory could not be locked. Nothing was changed in it.
@@ -86,8 +86,7 @@ pub(crate) struct DirInner {
     /// The cluster id, if a node has stored it here after its start. An open log uses it at once.
     pub(crate) learned_cluster_id: SharedClusterId,
     use_: Arc<Use>,
-    /// `None` for a directory that was freed; see [`DirInUse::get`].
-    lock: Option<UnblockDrop<Lock>>,
+    lock: UnblockDrop<Lock>,
 }
 
 /// A cluster id that is set once, when it is durable.
@@ -150,7 +149,7 @@ impl MetadataDir {
 
         let (held, lock) = lock(&path, None).await?;
         let (rt, backend) = open_rt(executor, path.clone(), choice).await?;
-        Ok(MetadataDir::new(&path, rt, backend, held, Some(lock)))
+        Ok(MetadataDir::new(&path, rt, backend, held, lock))
     }
 
     /// As [`open`](MetadataDir::open), blocking this thread.
@@ -173,7 +172,7 @@ impl MetadataDir {
 
         let (rt, backend) = ThreadRt::open(&path, BackendChoice::from_env_or(choice)?)?;
         let (held, lock) = adopt(lock, id);
-        Ok(MetadataDir::new(&path, rt, backend, held, Some(lock)))
+        Ok(MetadataDir::new(&path, rt, backend, held, lock))
     }
 
     /// Opens a directory on the caller's runtime, for example a simulated one. Takes the lock.
@@ -187,7 +186,7 @@ impl MetadataDir {
     ) -> Result<MetadataDir, DirError> {
         check_path(path)?;
         let (held, lock) = lock(path, Some(&rt)).await?;
-        Ok(MetadataDir::new(path, rt, backend, held, Some(lock)))
+        Ok(MetadataDir::new(path, rt, backend, held, lock))
     }
 
     fn new(
@@ -195,7 +194,7 @@ impl MetadataDir {
         rt: Arc<dyn Rt>,
         backend: BackendReport,
         held: Held,
-        lock: Option<UnblockDrop<Lock>>,
+        lock: UnblockDrop<Lock>,
     ) -> MetadataDir {
         let inner = Arc::new(DirInner {
             path: path.to_path_buf(),
@@ -232,12 +231,7 @@ impl MetadataDir {
 
     /// What the handles of a log keep, so that another open is refused and does not wait.
     pub(crate) fn hold(&self) -> DirInUse {
-        DirInUse {
-            until_close: Mutex::new(Some(Arc::clone(&self.held))),
-            held: Arc::downgrade(&self.held),
-            inner: Arc::downgrade(&self.inner),
-            kept: OnceLock::new(),
-        }
+        DirInUse(Mutex::new(Some(Arc::clone(&self.held))))
     }
 
     /// Keeps the lock, but is no handle: another open waits for its drop.
@@ -248,25 +242,12 @@ impl MetadataDir {
 
 /// The directory as the handles of a log have it: without its lock.
 #[derive(Default)]
-pub(crate) struct DirInUse {
-    until_close: Mutex<Option<Arc<Held>>>,
-    held: Weak<Held>,
-    inner: Weak<DirInner>,
-    kept: OnceLock<MetadataDir>,
-}
+pub(crate) struct DirInUse(Mutex<Option<Arc<Held>>>);
 
 impl DirInUse {
-    /// The directory, whose lock is kept from now on. If it is free already, one that has only these values.
-    pub(crate) fn get(&self, path: &Path, rt: &Arc<dyn Rt>, backend: &BackendReport) -> &MetadataDir {
-        self.kept.get_or_init(|| match self.held.upgrade().zip(self.inner.upgrade()) {
-            Some((held, inner)) => MetadataDir { inner, held },
-            None => MetadataDir::new(path, Arc::clone(rt), backend.clone(), Held::default(), None),
-        })
-    }
-
     /// The close has begun. From now on, the handles of the log do not make another open fail.
     pub(crate) fn begin_close(&self) {
-        *self.until_close.lock() = None;
+        *self.0.lock() = None;
     }
 }
 
@@ -306,7 +287,7 @@ impl DirInner {
     /// Whether the lock still keeps others out. A Kafka that stops deletes the lock file, even if another process has
     /// locked it in the meantime.
     pub(crate) fn lock_is_intact(&self) -> bool {
-        self.lock.as_ref().is_some_and(|lock| lock.is_intact())
+        self.lock.is_intact()
     }
 
     /// Waits until the lanes of a dropped log have ended. Several opens may wait; the first one gets the directory,
@@ -327,7 +308,6 @@ impl DirInner {
 /// The right to be the one open log of a directory. Held by the log's lanes and dropped when all have ended.
 pub(crate) struct LogLease {
     /// What a node that closes has left to the lanes.
-    #[cfg_attr(not(feature = "loader"), expect(dead_code, reason = "only a member leaves its locks here"))]
     pub(crate) other_locks: Mutex<Option<Arc<dyn Send + Sync>>>,
     dir: Arc<DirInner>,
     number: u64,

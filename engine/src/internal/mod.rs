@@ -3,7 +3,6 @@
 //! Each item is a rule or a name that must exist only once. Before you add one, see whether [`inspect`](crate::inspect) has the answer.
 
 mod faults;
-#[cfg(feature = "loader")]
 mod image_load;
 mod log_end;
 mod methods;
@@ -29,7 +28,6 @@ pub use crate::node::unknown_partitions::{UnknownPartition, UnknownPartitions};
 pub use crate::recover::read::after_bad_batch::data_len;
 pub use crate::recover::read::batch_reader::BatchReader;
 pub use crate::recover::read::found_dir::small_file;
-#[cfg(feature = "loader")]
 pub use image_load::pack_snapshot;
 pub use snapshots::{file_changed_error, plan_if_snapshot_unusable, snapshot_batches};
 

@@ -120,7 +120,8 @@ impl MetadataLog {
     /// tickets, and wait for each one.
     ///
     /// ```
-    /// # use kraftlog::{AppendError, Epoch, LogConfig, MetadataDir, MetadataLog};
+    /// # use kraftlog::bare_log::{AppendError, MetadataDir};
+    /// # use kraftlog::{Epoch, LogConfig, MetadataLog};
     /// # let temporary = tempfile::tempdir()?;
     /// # let dir = MetadataDir::open_blocking(temporary.path(), kraftlog::io::BackendChoice::Portable)?;
     /// # let (log, _) = MetadataLog::open_blocking(dir, LogConfig::default())?;

@@ -36,7 +36,7 @@ impl MetadataLog {
     /// open reads only the end of the log.
     ///
     /// This closes all clones of the handle; later calls on them return `Closed`. On return the directory is free for
-    /// other processes, unless there are clones of its [`MetadataDir`](crate::MetadataDir).
+    /// other processes, unless there are clones of its [`MetadataDir`](crate::bare_log::MetadataDir).
     ///
     /// # Errors
     /// [`CloseError`]; everything acknowledged is durable, unless another process has changed the files. A disk that is too full for the small files is not
@@ -57,7 +57,6 @@ impl MetadataLog {
 
     /// As [`close`](MetadataLog::close), but each call has the result of the first one. The lanes release `locks` at their end, also
     /// if the future is dropped.
-    #[cfg(feature = "loader")]
     pub(crate) async fn close_and_release(
         &self,
         mut locks: Option<Arc<impl Send + Sync + 'static>>,

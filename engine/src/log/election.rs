@@ -28,7 +28,7 @@ impl MetadataLog {
     /// [`position`](MetadataLog::position) for its requests after that: a truncation that began earlier can make its log shorter.
     ///
     /// The logs are compared and the vote is written in one step, after the appends that were queued before. A newer epoch is
-    /// recorded also if the vote is refused, and ends the older ones as [`QuorumStateFile::write`](crate::QuorumStateFile::write)
+    /// recorded also if the vote is refused, and ends the older ones as [`QuorumStateFile::write`](crate::bare_log::QuorumStateFile::write)
     /// does. On return the result is durable. A pre-vote records no vote, so do not use this call for it.
     ///
     /// ```

@@ -6,7 +6,6 @@ use crate::lane::shared::answer::{Answer, Outcomes};
 use crate::lane::shared::appends::{AppendOp, FirstCall, Kind};
 use crate::lane::shared::ops::LogOp;
 use crate::lane::shared::order::Order;
-#[cfg(feature = "loader")]
 use crate::lane::shared::shared_batch::SmallRecords;
 use crate::lane::shared::state::{BorrowedLane, Shared};
 use crate::log::handle::MetadataLog;
@@ -112,7 +111,6 @@ impl Tail<'_> {
     }
 
     /// Adds the records to the open batch, or begins one. Returns their end.
-    #[cfg(feature = "loader")]
     pub(super) fn push_records<'v>(
         &mut self,
         records: SmallRecords<impl ExactSizeIterator<Item = &'v [u8]>>,

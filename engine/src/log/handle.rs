@@ -56,7 +56,7 @@ use std::sync::Arc;
 /// | [`append_as_follower`](Self::append_as_follower) | you follow, and a leader has answered a fetch | its batches | it fails |
 /// | [`append_records_and_wait`](Self::append_records_and_wait) | you lead, on a thread that may block until they are durable | encoded records | the thread waits |
 ///
-/// Each call appends after all earlier ones. A [`Ticket`](crate::Ticket) has the offsets at once, and tells when the batch is durable.
+/// Each call appends after all earlier ones. A [`Ticket`](crate::bare_log::Ticket) has the offsets at once, and tells when the batch is durable.
 /// If an append fails, the log refuses those of the leader until a caller has received that failure, from a ticket or from such a refusal.
 ///
 /// A thread that may block is fastest with `append_records_and_wait`. It may then write to the log itself,
@@ -146,7 +146,8 @@ use std::sync::Arc;
 ///     }
 /// }
 /// # use kraftlog::io::BackendChoice;
-/// # use kraftlog::{Epoch, LogConfig, MetadataDir, NodeId};
+/// # use kraftlog::{Epoch, LogConfig, NodeId};
+/// # use kraftlog::bare_log::MetadataDir;
 /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// # let temporary = tempfile::tempdir()?;
 /// # let open = |name| {
@@ -181,11 +182,11 @@ use std::sync::Arc;
 ///
 /// ## Without a `Node`
 ///
-/// If your program manages `meta.properties` itself, open the log with [`MetadataDir::open`](crate::MetadataDir::open) and [`open`](Self::open). **Set
+/// If your program manages `meta.properties` itself, open the log with [`MetadataDir::open`](crate::bare_log::MetadataDir::open) and [`open`](Self::open). **Set
 /// [`LogConfig::node_id`](crate::LogConfig::node_id)**: a voter of a static quorum looks like a node that is alone until its first election. Also set `role` for a broker,
 /// and `static_voters` for a static quorum.
 ///
-/// If your program also locks the file `.lock` itself, give [`DirLock::assume_held`](kraftlog_io::DirLock::assume_held) to [`MetadataDir::with_lock`](crate::MetadataDir::with_lock), and keep your lock
+/// If your program also locks the file `.lock` itself, give [`DirLock::assume_held`](kraftlog_io::DirLock::assume_held) to [`MetadataDir::with_lock`](crate::bare_log::MetadataDir::with_lock), and keep your lock
 /// until `close` has returned. It must be an `fcntl` lock, as Java takes it: **`flock` and Rust's `File::lock` keep out neither Kafka nor kraftlog**. To have the lock
 /// before you open the log, take it with [`DirLock::acquire_new`](kraftlog_io::DirLock::acquire_new).
 ///
@@ -240,7 +241,6 @@ impl MetadataLog {
     }
 
     /// A handle that does not keep the log open. So the next open waits for its lane, and is not refused.
-    #[cfg(feature = "loader")]
     pub(crate) fn for_lane(&self) -> MetadataLog {
         MetadataLog::with(Arc::clone(self.shared()), None, DirInUse::default())
     }
@@ -282,7 +282,7 @@ impl MetadataLog {
     }
 
     /// The next offset to be written. Everything below can be read uncommitted, and the last records may not be durable yet.
-    /// In a [fenced](crate::Fenced) log, it is the durable end.
+    /// In a [fenced](crate::bare_log::Fenced) log, it is the durable end.
     pub fn end_offset(&self) -> Offset {
         self.ends().readable_end()
     }

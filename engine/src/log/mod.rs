@@ -16,10 +16,8 @@ pub(crate) mod epoch;
 pub(crate) mod fetch;
 pub(crate) mod handle;
 pub(crate) mod leader_batch;
-#[cfg(feature = "loader")]
 pub(crate) mod leader_steps;
 pub(crate) mod loan;
-#[cfg(feature = "loader")]
 pub(crate) mod member_steps;
 pub(crate) mod open;
 #[cfg(feature = "metrics")]
@@ -27,7 +25,6 @@ pub(crate) mod publish_metrics;
 pub(crate) mod read;
 pub(crate) mod replace;
 pub(crate) mod replay;
-#[cfg(feature = "loader")]
 mod role_steps;
 pub(crate) mod snapshot;
 pub(crate) mod ticket;

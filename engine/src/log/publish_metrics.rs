@@ -5,7 +5,6 @@
 //!
 //! Exporters may add a declared unit to a name. So only names that end with their unit declare one.
 
-#[cfg(feature = "loader")]
 use crate::contents::role::QuorumRole;
 use crate::log::handle::MetadataLog;
 use crate::metrics::latency::LatencyHistogram;
@@ -114,7 +113,6 @@ impl Publisher<'_> {
     }
 
     /// One of Kafka's gauges of the last applied record: as a broker's in both spellings, and as a controller's.
-    #[cfg(feature = "loader")]
     pub(crate) fn last_applied_gauge(&self, name: &str, text: &'static str, value: i64) {
         for name in [
             format!("kafka_server_broker_metadata_metrics_last_applied_record_{name}"),
@@ -127,7 +125,6 @@ impl Publisher<'_> {
 
     /// Kafka's `current-state` is a text, of which exporters make a label. The JMX exporter's example and Strimzi's Metrics Reporter
     /// give the metric the same name, but not the label.
-    #[cfg(feature = "loader")]
     pub(crate) fn role_gauges(&self, current: QuorumRole) {
         let text = "1 for the role of the node, 0 for the others.";
         for role in QuorumRole::ALL {

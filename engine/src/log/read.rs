@@ -25,7 +25,7 @@ impl MetadataLog {
     /// # Errors
     /// [`ReadError::OutOfRange`] below the log start or above the log end. At the limit of the isolation the answer is
     /// empty. After [`ReadError::CorruptBatch`] or [`ReadError::WrongEpoch`], the next open of an
-    /// [observer](crate::Role::Observer) truncates the log before the damage.
+    /// [observer](crate::bare_log::Role::Observer) truncates the log before the damage.
     ///
     /// # Cancel safety
     /// Dropping the future changes nothing.

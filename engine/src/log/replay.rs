@@ -163,13 +163,11 @@ impl ReplayBatch {
     }
 
     /// The offset of the first record that was not returned before.
-    #[cfg(feature = "loader")]
     pub(crate) fn first_new_offset(&self) -> Offset {
         self.from
     }
 
     /// The bytes of [`plain`](Self::plain), if that is no error.
-    #[cfg(feature = "loader")]
     pub(crate) fn plain_bytes(&self) -> &Bytes {
         match self.decompressed.as_deref() {
             Some(Ok((_, bytes))) => bytes,
@@ -255,7 +253,6 @@ enum State {
     Begin,
     Snapshot(Box<SnapshotReader>),
     /// The caller reads this snapshot.
-    #[cfg(feature = "loader")]
     Offered(SnapshotId),
     /// Batches of the log that were read and not returned yet.
     Log(Bytes),
@@ -275,7 +272,6 @@ pub struct Replay {
     damaged: Vec<(SnapshotId, SnapshotFault)>,
     /// The log start at the last choice of a snapshot.
     chosen_at: Offset,
-    #[cfg(feature = "loader")]
     offers_snapshots: bool,
 }
 
@@ -297,7 +293,6 @@ impl MetadataLog {
             interrupted: None,
             damaged: Vec::new(),
             chosen_at: Offset::ZERO,
-            #[cfg(feature = "loader")]
             offers_snapshots: false,
         }
     }
@@ -344,7 +339,6 @@ impl Replay {
             let step = match &mut self.state {
                 State::Begin => self.begin().await?,
                 State::Snapshot(_) => Some(self.snapshot_step().await?),
-                #[cfg(feature = "loader")]
                 State::Offered(id) => unreachable!("snapshot {id} has not ended"),
                 State::Log(_) => self.log_step().await?,
             };
@@ -372,7 +366,6 @@ impl Replay {
     }
 
     /// A second replay that continues at the same place. The last step must be a batch of the log.
-    #[cfg(feature = "loader")]
     pub(crate) fn bookmark(&self) -> Replay {
         let State::Log(read) = &self.state else { unreachable!("the log is being read") };
         Replay { state: State::Log(read.clone()), ..self.log.replay(self.next) }
@@ -380,20 +373,17 @@ impl Replay {
 
     /// Also returns the records after the high watermark. It does not notice a truncation, so use it only up to [`Replayed::CaughtUp`], and
     /// build no state from it.
-    #[cfg(feature = "loader")]
     pub(crate) fn with_uncommitted(self) -> Replay {
         Replay { isolation: Isolation::Uncommitted, ..self }
     }
 
     /// For a caller that reads snapshots itself. [`Replayed::Snapshot`] has an empty head, and the next call must be
     /// [`end_offered`](Self::end_offered).
-    #[cfg(feature = "loader")]
     pub(crate) fn offering_snapshots(self) -> Replay {
         Replay { offers_snapshots: true, ..self }
     }
 
     /// The step that follows from the caller's read of the snapshot. `None` if the log does not list it any more.
-    #[cfg(feature = "loader")]
     pub(crate) fn end_offered(
         &mut self,
         read: Result<(), SnapshotError>,
@@ -421,7 +411,6 @@ impl Replay {
             self.state = State::Log(Bytes::new());
             return Ok(None);
         };
-        #[cfg(feature = "loader")]
         if self.offers_snapshots && id != SnapshotId::ZERO {
             self.drop_state(State::Offered(id));
             return Ok(Some(Replayed::Snapshot { id, head: SnapshotHead::default() }));

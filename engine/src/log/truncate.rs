@@ -13,7 +13,7 @@ impl MetadataLog {
     /// end. If the log ends at or below `offset`, it does not change.
     ///
     /// From the call on, no append is accepted until the answer, and appends that wait fail with
-    /// [`AppendError::Truncated`](crate::AppendError::Truncated).
+    /// [`AppendError::Truncated`](crate::bare_log::AppendError::Truncated).
     ///
     /// # Errors
     /// [`TruncateError`].

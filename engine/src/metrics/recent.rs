@@ -33,10 +33,7 @@ impl RecentLatencies {
     }
 
     /// `None` without a recent latency.
-    #[cfg_attr(
-        not(all(feature = "loader", feature = "metrics")),
-        allow(dead_code, reason = "only gauges show it")
-    )]
+    #[cfg_attr(not(feature = "metrics"), allow(dead_code, reason = "only gauges show it"))]
     pub(crate) fn mean_and_max(&self, now: Duration) -> Option<(Duration, Duration)> {
         let current = now.as_secs() / WINDOW_SECONDS;
         let recent = || self.windows.iter().filter(|window| window.count > 0 && window.number + 1 >= current);

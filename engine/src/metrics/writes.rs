@@ -49,14 +49,12 @@ impl WriteTimes {
     }
 
     /// How long the last two durable writes have taken, the newer one last.
-    #[cfg(feature = "loader")]
     pub(crate) fn last_two(&self) -> [Duration; 2] {
         [&self.earlier_spent, &self.last_spent]
             .map(|spent| Duration::from_nanos(spent.load(Ordering::Relaxed)))
     }
 
     /// The time since the last write has become durable.
-    #[cfg(feature = "loader")]
     pub(crate) fn since_last(&self) -> Duration {
         self.since(self.ended.load(Ordering::Relaxed))
     }

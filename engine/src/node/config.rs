@@ -283,7 +283,6 @@ impl NodeConfig {
         Timers::from_settings(&self.settings)
     }
 
-    #[cfg(feature = "loader")]
     pub(crate) fn fetch_limits(&self) -> fetch_limits::FetchLimits {
         fetch_limits::FetchLimits::from_settings(&self.settings)
     }

@@ -9,7 +9,6 @@ pub(super) const SNAPSHOT: &str = "controller.quorum.fetch.snapshot.max.bytes";
 pub(super) const KEYS: [&str; 2] = [RECORDS, SNAPSHOT];
 
 /// The most bytes that one request asks for. `None` if the key is not set.
-#[cfg(feature = "loader")]
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct FetchLimits {
     /// `controller.quorum.fetch.max.bytes`.
@@ -18,7 +17,6 @@ pub(crate) struct FetchLimits {
     snapshot: Option<usize>,
 }
 
-#[cfg(feature = "loader")]
 impl FetchLimits {
     pub(super) fn from_settings(settings: &Settings) -> FetchLimits {
         let limit = |key| read(settings, key).unwrap_or_default();

@@ -43,13 +43,11 @@ mod fetch_limits;
 pub(crate) mod findings;
 mod identity_files;
 mod learned;
-#[cfg(feature = "loader")]
 pub(crate) mod link;
 pub(crate) mod listeners;
 mod log_properties;
 pub(crate) mod loopback;
 pub(crate) mod mismatch;
-#[cfg(feature = "loader")]
 mod own_endpoints;
 pub(crate) mod partitions;
 mod plan;
@@ -73,7 +71,6 @@ pub use timers::Timers;
 
 pub(crate) use cluster_id::fault as cluster_id_fault;
 pub(crate) use ensemble::{FORMAT_MARKER, JOIN_INTERRUPTED, USE_ONE_NAME, check_distinct};
-#[cfg(feature = "loader")]
 pub(crate) use fetch_limits::FetchLimits;
 pub(crate) use identity_files::IdentityFiles;
 pub(crate) use survey::{DirSurvey, survey};
@@ -104,11 +101,6 @@ pub struct StartOptions {
     /// The expected cluster id. Directories of another cluster are refused. A node that does not know its cluster stores this id
     /// and need not learn it.
     pub cluster_id: Option<String>,
-    /// Has no effect.
-    #[deprecated(
-        note = "every node that may learn its cluster id starts without one; name the expected cluster in `cluster_id`"
-    )]
-    pub discover_cluster_id: bool,
 }
 
 /// The identity of a running node. It does not change.
@@ -278,7 +270,6 @@ impl Node {
         self.files.cluster_id()
     }
 
-    #[cfg(feature = "loader")]
     pub(crate) fn identity_files(&self) -> Arc<IdentityFiles> {
         Arc::clone(&self.files)
     }

@@ -75,13 +75,11 @@ impl Timers {
     }
 
     /// The first period of a wait for progress. As in Kafka, a leader needs a fetch of a majority within this time.
-    #[cfg(feature = "loader")]
     pub(crate) fn check_period(&self) -> Duration {
         self.fetch_timeout * 3 / 2
     }
 
     /// No message is expected to arrive later than this. A request can still arrive after its sender has given up.
-    #[cfg(feature = "loader")]
     pub(crate) fn message_lifetime(&self) -> Duration {
         self.request_timeout + Duration::from_secs(8).min(self.request_timeout * 4)
     }

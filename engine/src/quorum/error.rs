@@ -109,9 +109,14 @@ pub enum QuorumError {
     #[non_exhaustive]
     NotActive { epoch: Epoch },
     #[error(
-        "the record does not fit the state of the cluster, so nothing was appended; check the state first, in the closure of `Leadership::write`"
+        "record {index} of this append: the record does not fit the state of the cluster, so nothing was appended; check the state first, in the closure of `Leadership::write`"
     )]
-    Conflict(#[source] kraftlog_image::Conflict),
+    #[non_exhaustive]
+    Conflict {
+        index: usize,
+        #[source]
+        cause: kraftlog_image::Conflict,
+    },
     #[error(
         "record {index} of this append could stop the nodes that replay it, so nothing was appended: {reason}; correct it, or leave it out"
     )]
@@ -127,9 +132,12 @@ pub enum QuorumError {
     )]
     #[non_exhaustive]
     NotInVersion { index: usize, version: MetadataVersion },
-    #[error("this build cannot check records against the state of the cluster: {reason}")]
+    #[error(
+        "{}this build cannot check records against the state of the cluster: {reason}",
+        index.map_or(String::new(), |index| format!("record {index} of this append: "))
+    )]
     #[non_exhaustive]
-    NotUnderstood { reason: String },
+    NotUnderstood { index: Option<usize>, reason: String },
     #[error(
         "the voters of a static quorum (kraft.version 0) cannot be changed; call `upgrade_kraft_version` first"
     )]
@@ -344,7 +352,7 @@ impl QuorumError {
             | E::OtherVoterSet { .. }
             | E::IsBroker { .. }
             | E::OtherQuorum { .. }
-            | E::Conflict(_)
+            | E::Conflict { .. }
             | E::NotReplayable { .. }
             | E::AlreadyVoter { .. }
             | E::UnknownVoter { .. }

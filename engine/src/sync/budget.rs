@@ -74,13 +74,11 @@ impl Budget {
     }
 
     /// Takes `bytes` if anything is free and no other caller waits. So one share may exceed the limit.
-    #[cfg(feature = "loader")]
     pub(crate) fn try_take_beyond(self: &Arc<Budget>, bytes: usize) -> Option<Share> {
         self.take_if(bytes, |state| state.used < self.limit)
     }
 
     /// For a caller that has its own limit.
-    #[cfg(feature = "loader")]
     pub(crate) fn take_anyway(self: &Arc<Budget>, bytes: usize) -> Share {
         self.state.lock().used += bytes;
         Share { budget: Arc::clone(self), bytes }

@@ -3,7 +3,6 @@
 //! Any thread runs this code, and each type takes only its own lock. Under `--cfg loom`, unit tests get the locks and atomics of
 //! loom, which tries every order of the threads (`loom_models`). No model has the reentrant mutex.
 
-#[cfg(feature = "loader")]
 pub(crate) mod backoff;
 pub(crate) mod blocking;
 pub(crate) mod budget;
@@ -11,21 +10,17 @@ pub(crate) mod channel;
 pub(crate) mod ending;
 pub(crate) mod fence;
 pub(crate) mod guard;
-#[cfg(feature = "loader")]
 pub(crate) mod line;
 pub(crate) mod on_lane;
 pub(crate) mod oneshot;
-#[cfg(feature = "loader")]
 pub(crate) mod period;
 pub(crate) mod queue;
 pub(crate) mod running;
-#[cfg(feature = "loader")]
 pub(crate) mod turn;
 pub(crate) mod wakers;
 
 #[cfg(not(all(test, loom)))]
 pub(crate) use parking_lot::Mutex;
-#[cfg(feature = "loader")]
 pub(crate) use parking_lot::{ReentrantMutex, ReentrantMutexGuard};
 #[cfg(not(all(test, loom)))]
 pub(crate) use std::sync::{

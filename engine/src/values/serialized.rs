@@ -49,7 +49,6 @@ pub(crate) mod bytes {
 }
 
 /// An `Option<Arc<T>>` as an `Option<T>`. The feature `rc` of serde would apply to the whole program.
-#[cfg(feature = "loader")]
 pub(crate) mod optional_arc {
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
     use std::sync::Arc;

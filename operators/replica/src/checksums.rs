@@ -2,8 +2,9 @@
 
 use crate::directory::io_failed;
 use crate::error::ObserveError;
+use kraftlog_core::bare_log::Isolation;
 use kraftlog_core::io::Disk;
-use kraftlog_core::{ErrorKind, Isolation, MetadataLog};
+use kraftlog_core::{ErrorKind, MetadataLog};
 use kraftlog_tools::offline::{Directory, Kind, Target, VerifyOptions};
 use std::path::Path;
 

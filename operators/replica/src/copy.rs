@@ -6,16 +6,14 @@
 use crate::error::{ControllerFault, ObserveError};
 use crate::protocol::{CopyState, Event, Operation};
 use crate::wire::Replica;
+use kraftlog_core::bare_log::{AppendError, DeleteError, FetchError, FetchOutcome, Isolation, TruncateError};
 use kraftlog_core::codecs::batch::{BatchHeader, Batches};
 use kraftlog_core::codecs::uuid::Uuid;
 use kraftlog_core::control::ControlError;
 use kraftlog_core::image::Image;
 use kraftlog_core::node::Node;
 use kraftlog_core::snapshot::{SnapshotBytes, SnapshotReceiveError, SnapshotReceiver, SnapshotWriteError};
-use kraftlog_core::{
-    AppendError, DeleteError, EpochEnd, ErrorKind, FetchAnswer, FetchError, FetchOutcome, Isolation, Leader,
-    LogConfig, MetadataLog, Offset, OpenReport, TruncateError,
-};
+use kraftlog_core::{EpochEnd, ErrorKind, FetchAnswer, Leader, LogConfig, MetadataLog, Offset, OpenReport};
 use std::sync::Arc;
 
 pub(crate) struct MetadataCopy {

@@ -7,10 +7,11 @@
 use crate::directory::{SMALL_FILE_BYTES_MAX, io_failed};
 use crate::error::ObserveError;
 use bytes::BytesMut;
+use kraftlog_core::bare_log::{Isolation, ReadError};
 use kraftlog_core::codecs::names::{self, META_PROPERTIES, METADATA_PARTITION_DIR, QUORUM_STATE};
 use kraftlog_core::io::access::{FILE_MODE, RECORDS_MODE, SNAPSHOT_MODE};
 use kraftlog_core::io::{Disk, EntryKind, IoError, IoErrorKind, OpenHow, atomic, disk};
-use kraftlog_core::{EpochEnd, ErrorKind, Isolation, MetadataLog, Offset, ReadError};
+use kraftlog_core::{EpochEnd, ErrorKind, MetadataLog, Offset};
 use kraftlog_tools::restore::OBSERVER_MARKER;
 use std::path::{Path, PathBuf};
 

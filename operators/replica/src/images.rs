@@ -14,11 +14,12 @@
 
 use crate::error::ObserveError;
 use crate::status::Notice;
+use kraftlog_core::bare_log::Isolation;
 use kraftlog_core::codecs::features::MetadataVersion;
 use kraftlog_core::image::Image;
 use kraftlog_core::loader::{LoadError, Loader};
 use kraftlog_core::node::Node;
-use kraftlog_core::{ErrorKind, Isolation, MetadataLog, NodeId, Offset};
+use kraftlog_core::{ErrorKind, MetadataLog, NodeId, Offset};
 use std::error::Error;
 
 const REPORTED_BYTES_MAX: usize = 16 << 20;

@@ -5,13 +5,14 @@
 use jni::errors::ErrorPolicy;
 use jni::strings::JNIString;
 use jni::{Env, EnvUnowned};
+use kraftlog_core::ErrorKind;
+use kraftlog_core::bare_log::{
+    AppendError, CloseError, DeleteError, DirError, EpochError, OpenError, QuorumWriteError, ReadError,
+    TruncateError, WaitError,
+};
 use kraftlog_core::codecs::quorum::QuorumStateError;
 use kraftlog_core::io::LockError;
 use kraftlog_core::snapshot::{SnapshotError, SnapshotReceiveError, SnapshotWriteError};
-use kraftlog_core::{
-    AppendError, CloseError, DeleteError, DirError, EpochError, ErrorKind, OpenError, QuorumWriteError,
-    ReadError, TruncateError, WaitError,
-};
 use std::any::Any;
 use std::error::Error;
 

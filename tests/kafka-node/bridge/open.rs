@@ -4,8 +4,9 @@ use crate::exception::{Result, call};
 use crate::handles::Handles;
 use jni::objects::{JClass, JObject, JString};
 use jni::{Env, EnvUnowned, jni_mangle, jni_sig, jni_str};
+use kraftlog_core::bare_log::{MetadataDir, Watch};
 use kraftlog_core::io::{BackendChoice, DirLock};
-use kraftlog_core::{LogConfig, MetadataDir, MetadataLog, NodeId, Watch};
+use kraftlog_core::{LogConfig, MetadataLog, NodeId};
 use std::path::PathBuf;
 
 pub(crate) static LOGS: Handles<OpenLog> = Handles::new();

@@ -4,7 +4,8 @@ use crate::exception::{Result, call};
 use crate::open::{LOGS, log_of};
 use jni::objects::{JByteArray, JClass, JLongArray};
 use jni::{Env, EnvUnowned, jni_mangle};
-use kraftlog_core::{Epoch, EpochEnd, Isolation, Offset, Ticket, Validity};
+use kraftlog_core::bare_log::{Isolation, Ticket, Validity};
+use kraftlog_core::{Epoch, EpochEnd, Offset};
 
 #[jni_mangle("kraftlog.Bridge")]
 pub fn append_as_leader<'local>(

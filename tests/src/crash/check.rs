@@ -3,7 +3,8 @@
 use super::expect::{Expect, Found, Snapshot};
 use super::mistakes;
 use super::{NODE_DIR, part_dir};
-use kraftlog::{Epoch, EpochEnd, Isolation, LogConfig, MetadataDir, MetadataLog, Offset, SnapshotId};
+use kraftlog::bare_log::{Isolation, MetadataDir};
+use kraftlog::{Epoch, EpochEnd, LogConfig, MetadataLog, Offset, SnapshotId};
 use kraftlog_codecs::batch::Batches;
 use kraftlog_io::sim::{Latency, Machine, SimDisk};
 use std::collections::BTreeSet;

@@ -10,7 +10,7 @@ use super::expect::Expect;
 use super::node::{Action, Ended, Node};
 use super::report::{Tally, Violation};
 use super::{LATENCIES, configs};
-use kraftlog::Role;
+use kraftlog::bare_log::Role;
 use kraftlog_io::Op;
 use kraftlog_io::sim::{Errno, Fault, Latency, SimDisk, Step};
 use parking_lot::Mutex;

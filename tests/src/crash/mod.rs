@@ -52,7 +52,8 @@ mod wrong_disk;
 pub use report::{Tally, Violation};
 
 use exhaustive::{Bounds, Scenario};
-use kraftlog::{Epoch, LogConfig, Preallocation, Role};
+use kraftlog::bare_log::Role;
+use kraftlog::{Epoch, LogConfig, Preallocation};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_io::sim::Latency;
 use std::path::PathBuf;

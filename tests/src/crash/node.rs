@@ -4,13 +4,11 @@
 use super::check::{self, Wrong};
 use super::expect::{Expect, Outcome, Snapshot};
 use super::{batch, part_dir};
+use kraftlog::bare_log::{Ticket, TruncateError};
 use kraftlog::snapshot::{
     Head, SnapshotBytes, SnapshotEncoder, SnapshotError, SnapshotReceiveError, SnapshotReceiver,
 };
-use kraftlog::{
-    Epoch, ErrorKind, Leader, LogConfig, MetadataLog, NodeId, Offset, Preallocation, SnapshotId, Ticket,
-    TruncateError,
-};
+use kraftlog::{Epoch, ErrorKind, Leader, LogConfig, MetadataLog, NodeId, Offset, Preallocation, SnapshotId};
 use kraftlog_codecs::batch::{BatchHeader, patch_offset_and_epoch};
 use kraftlog_codecs::quorum::{QuorumState, VersionData, Vote};
 use kraftlog_codecs::uuid::Uuid;
@@ -358,8 +356,9 @@ impl Node {
             bases.push((base, bytes));
             base += i64::from(at) + 1;
         }
-        let failed =
-            |error: kraftlog::AppendError| Ended::Failed(format!("follow: {}", check::chain(&error)));
+        let failed = |error: kraftlog::bare_log::AppendError| {
+            Ended::Failed(format!("follow: {}", check::chain(&error)))
+        };
         let Some(ticket) = log.append_as_follower(epoch, sent).map_err(failed)?.ticket() else {
             return Err(Ended::Wrong("the append of a follower was skipped".to_owned()));
         };
@@ -516,7 +515,7 @@ pub(crate) fn queue(expect: &mut Expect, ticket: &Ticket, epoch: Epoch, mut byte
     expect.queued(base, bytes)
 }
 
-fn outcome<T>(answer: &Result<T, kraftlog::AppendError>) -> Outcome {
+fn outcome<T>(answer: &Result<T, kraftlog::bare_log::AppendError>) -> Outcome {
     match answer {
         Ok(_) => Outcome::Durable,
         // The sync failed, or the lane ended before it: the outcome is unknown.
@@ -552,7 +551,8 @@ async fn append(
     batches: u8,
     bytes: usize,
 ) -> Result<(), Ended> {
-    let failed = |error: &kraftlog::AppendError| Ended::Failed(format!("append: {}", check::chain(error)));
+    let failed =
+        |error: &kraftlog::bare_log::AppendError| Ended::Failed(format!("append: {}", check::chain(error)));
     let mut tickets = Vec::new();
     let mut end = None;
     for at in 0..batches {
@@ -618,7 +618,7 @@ async fn snapshot(
         return Ok(());
     }
     log.update_high_watermark(end);
-    let below = kraftlog::Isolation::Committed;
+    let below = kraftlog::bare_log::Isolation::Committed;
     let last = log.read(Offset(end.0 - 1), below, 1).await.map_err(|error| failed(&error))?;
     let header = BatchHeader::parse(&last.bytes).map_err(|error| failed(&error))?;
     let id = SnapshotId { end_offset: end, epoch: Epoch(header.leader_epoch) };

@@ -5,9 +5,10 @@ mod requests;
 
 pub use alterations::{ALTER_CONFIGS, CREATE_ACLS, CREATE_TOPICS, DELETE_ACLS, Trouble};
 
+use kraftlog::bare_log::{Replayed, Ticket};
 use kraftlog::bootstrap::ReplayedState;
 use kraftlog::node::{Node, NodeConfig};
-use kraftlog::{Epoch, MetadataLog, Offset, Replayed, Ticket};
+use kraftlog::{Epoch, MetadataLog, Offset};
 use kraftlog_codecs::metadata::{MetadataRecord, TopicRecord};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_image::Image;

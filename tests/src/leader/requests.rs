@@ -2,7 +2,8 @@
 
 use super::alterations::{self, Trouble};
 use futures_util::future::select;
-use kraftlog::{Epoch, EpochEnd, FetchAnswer, Isolation, MetadataLog, Offset, SnapshotId, Voter};
+use kraftlog::bare_log::Isolation;
+use kraftlog::{Epoch, EpochEnd, FetchAnswer, MetadataLog, Offset, SnapshotId, Voter};
 use kraftlog_codecs::batch::Batches;
 use kraftlog_codecs::cursor::{Put, Reader};
 use kraftlog_codecs::tagged;

@@ -1,6 +1,7 @@
 //! Batches, and logs that have some.
 
-use kraftlog::{Epoch, MetadataLog, Ticket, Voter, VoterSet};
+use kraftlog::bare_log::Ticket;
+use kraftlog::{Epoch, MetadataLog, Voter, VoterSet};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::control::{ControlRecord, KRaftVersion};
 use std::path::Path;

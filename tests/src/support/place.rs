@@ -2,7 +2,8 @@
 
 use super::answer::answer;
 use super::{Way, chain};
-use kraftlog::{DirError, LogConfig, MetadataDir, MetadataLog, OpenError, OpenReport};
+use kraftlog::bare_log::{DirError, MetadataDir, OpenError};
+use kraftlog::{LogConfig, MetadataLog, OpenReport};
 use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
 use kraftlog_io::{BackendReport, Disk, Rt};
 use std::cell::Cell;

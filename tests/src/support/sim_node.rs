@@ -1,7 +1,8 @@
 //! A node on a simulated machine, for tests that need its disk or two calls at once.
 
 use super::answer::answer;
-use kraftlog::{Epoch, LogConfig, MetadataDir, MetadataLog, NodeId, OpenError, OpenReport};
+use kraftlog::bare_log::{MetadataDir, OpenError};
+use kraftlog::{Epoch, LogConfig, MetadataLog, NodeId, OpenReport};
 use kraftlog_codecs::quorum::{QuorumState, VersionData, Vote};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};

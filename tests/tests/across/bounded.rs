@@ -7,15 +7,13 @@
 #![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
 
 use allocation_counter::measure;
+use kraftlog::bare_log::{Isolation, MetadataDir, Replayed, Ticket};
 use kraftlog::codecs::metadata::{BeginTransactionRecord, EndTransactionRecord, MetadataRecord};
 use kraftlog::io::Op;
 use kraftlog::io::sim::{FileSystem, Latency, Machine, SimDisk};
 use kraftlog::node::{Node, NodeConfig, StartOptions};
 use kraftlog::quorum::{Event, Member};
-use kraftlog::{
-    Epoch, Isolation, LogConfig, MetadataDir, MetadataLog, NodeId, Offset, OpenReport, Replayed, SnapshotId,
-    Ticket,
-};
+use kraftlog::{Epoch, LogConfig, MetadataLog, NodeId, Offset, OpenReport, SnapshotId};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

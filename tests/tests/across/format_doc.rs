@@ -1,6 +1,7 @@
 //! The examples in `docs/format.md` are bytes that a real Kafka wrote, and decode to the values in its tables.
 
-use kraftlog::{LogConfig, MetadataDir, MetadataLog};
+use kraftlog::bare_log::MetadataDir;
+use kraftlog::{LogConfig, MetadataLog};
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::control::{ControlRecord, ControlType};
 use kraftlog_codecs::crc::crc32c;

@@ -19,7 +19,7 @@ const LAYERS: [(&str, &[&str]); 9] = [
     (
         "io",
         &[
-            "error access buf heap sync place executor timer ticks together refusal kept_files deprecated",
+            "error access buf heap sync place executor timer ticks together refusal kept_files",
             "registry lock file_system",
             "disk rt atomic conformance",
             "uring",
@@ -63,7 +63,6 @@ const LAYERS: [(&str, &[&str]); 9] = [
             "quorum",
             "prelude",
             "internal",
-            "deprecated",
             "fuzzing",
             "loom_models",
         ],

@@ -1,9 +1,9 @@
 //! A log of `open_alone` on a full disk: it opens, reads, and frees, again and again.
 
 use crate::support::loop_disk::{Mounted, NotRun, make_ext4, make_xfs};
-use kraftlog::bare_log::{MetadataLog, Replayed};
+use kraftlog::bare_log::{AppendError, MetadataLog, Replayed};
 use kraftlog::io::rt::block_on;
-use kraftlog::{AppendError, LogConfig, Offset};
+use kraftlog::{LogConfig, Offset};
 use std::fs::{self, File};
 use std::io::Write;
 use std::path::Path;

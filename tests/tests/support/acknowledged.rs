@@ -6,9 +6,10 @@
 
 use super::Way;
 use super::{chain, open};
+use kraftlog::bare_log::Isolation;
 use kraftlog::codecs::batch::Batches;
 use kraftlog::codecs::metadata::{MetadataRecord, TopicRecord};
-use kraftlog::{Isolation, MetadataLog, Offset, OpenReport, SnapshotId, snapshot};
+use kraftlog::{MetadataLog, Offset, OpenReport, SnapshotId, snapshot};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 

@@ -15,8 +15,9 @@ pub(crate) mod node;
 
 pub(crate) use kraftlog_tests::support::{Way, chain};
 
+use kraftlog::bare_log::{MetadataDir, OpenError};
 use kraftlog::io::{BackendError, rt};
-use kraftlog::{LogConfig, MetadataDir, MetadataLog, OpenError, OpenReport};
+use kraftlog::{LogConfig, MetadataLog, OpenReport};
 use std::path::Path;
 
 /// Small segments, so that a node is also stopped while it rolls.

@@ -4,9 +4,10 @@
 //! continue the log.
 
 use super::chain;
+use kraftlog::bare_log::Replayed;
 use kraftlog::codecs::batch::patch_offset_and_epoch;
 use kraftlog::io::rt::block_on;
-use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, OpenReport, Replayed};
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, OpenReport};
 use kraftlog_tests::support::big_batch;
 use std::io::{BufRead, BufReader};
 use std::path::Path;

@@ -8,7 +8,8 @@
 
 use crate::BACKEND;
 use crate::grid::{Cells, Grid, size, speed, time};
-use kraftlog::{LogConfig, Offset, Replayed, Ticket};
+use kraftlog::bare_log::{Replayed, Ticket};
+use kraftlog::{LogConfig, Offset};
 use kraftlog_benches::guard::Guard;
 use kraftlog_benches::pairs::{median, quantile};
 use kraftlog_benches::place::must;

@@ -3,7 +3,8 @@
 
 use crate::counting::{count, nothing};
 use crate::leader::{BATCH, EACH, TOGETHER, commit_and_load, commit_and_read, each_type_beside};
-use kraftlog::{MetadataLog, Ticket};
+use kraftlog::MetadataLog;
+use kraftlog::bare_log::Ticket;
 use kraftlog_benches::input::{Records, TIMESTAMP, batch_of};
 use kraftlog_benches::one_thread::{EPOCH, open_log};
 use kraftlog_benches::quorum::Mix;

@@ -9,7 +9,8 @@
 use crate::appends::{Client, ROUNDS};
 use crate::rows::QUIET;
 use crate::table::{Goal, Table, Unit};
-use kraftlog::{Isolation, LogConfig, Offset};
+use kraftlog::bare_log::Isolation;
+use kraftlog::{LogConfig, Offset};
 use kraftlog_benches::clock::{self, Spent};
 use kraftlog_benches::input::{self, Records, SMALL_BATCH_BYTES};
 use kraftlog_benches::pairs::{self, Pairs};

@@ -3,7 +3,8 @@
 use crate::base::clock::{latency, per_mille};
 use crate::base::threads;
 use kraftlog_codecs::quorum::{QuorumState, VersionData};
-use kraftlog_core::{Epoch, LogConfig, MetadataDir, MetadataLog};
+use kraftlog_core::bare_log::MetadataDir;
+use kraftlog_core::{Epoch, LogConfig, MetadataLog};
 use kraftlog_io::BackendChoice;
 use std::error::Error;
 use std::fs::{File, OpenOptions};

@@ -11,7 +11,8 @@ use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::metadata::{
     ArrayBuf, ConfigRecord, MetadataRecord, NoOpRecord, PartitionRecord, RemoveTopicRecord,
 };
-use kraftlog_core::{LogConfig, MetadataDir, MetadataLog};
+use kraftlog_core::bare_log::MetadataDir;
+use kraftlog_core::{LogConfig, MetadataLog};
 use kraftlog_image::Acl;
 use kraftlog_io::BackendChoice;
 use serde_json::Value;

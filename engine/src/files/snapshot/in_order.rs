@@ -24,7 +24,6 @@ use std::ops::ControlFlow;
 const TAIL_BYTES: u64 = BATCH_BYTES_MAX as u64;
 
 /// A batch in its file.
-#[cfg_attr(not(feature = "loader"), expect(dead_code, reason = "only the loads of images read it"))]
 pub(crate) struct BatchPlace {
     pub(crate) position: u64,
     pub(crate) header: BatchHeader,
@@ -32,7 +31,6 @@ pub(crate) struct BatchPlace {
 
 /// Where the batches of a file are. Only the first one is checked.
 pub(crate) struct Outline {
-    #[cfg_attr(not(feature = "loader"), expect(dead_code, reason = "only the loader reads it"))]
     pub(crate) head: SnapshotHead,
     found: Found,
     /// What comes after these batches.
@@ -81,7 +79,6 @@ impl Outline {
     /// How many workers may prepare results that keep the records. `wanted` is called only if that can be more than one.
     ///
     /// A file with compressed batches gets one, because its size does not limit the results that come early.
-    #[cfg(feature = "loader")]
     pub(crate) fn workers(&self, wanted: impl FnOnce() -> NonZeroUsize) -> NonZeroUsize {
         let Found { data_batches, has_compression, .. } = self.found;
         let most = NonZeroUsize::new(data_batches).filter(|_| data_batches > 1 && !has_compression);
@@ -142,7 +139,6 @@ impl<S, T> InOrder<S, T> {
     }
 
     /// Each worker ends after its current batch.
-    #[cfg(feature = "loader")]
     pub(crate) fn cancel(&self) {
         self.queue.lock().stopped.get_or_insert(Err(SnapshotError::Closed));
     }

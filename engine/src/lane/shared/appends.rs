@@ -49,7 +49,6 @@ pub(crate) enum Kind {
     /// Each call has one batch.
     Batches,
     /// All calls share one batch, which has no header yet.
-    #[cfg_attr(not(feature = "loader"), allow(dead_code, reason = "only a `Leadership` shares batches"))]
     SharedBatch,
     /// It can neither grow nor be divided: a sealed shared batch, or the call of a follower, with what its leader has committed.
     Whole { high_watermark: Option<Offset> },

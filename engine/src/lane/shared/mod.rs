@@ -12,7 +12,6 @@ pub(crate) mod ops;
 pub(crate) mod order;
 pub(crate) mod quorum_events;
 pub(crate) mod received;
-#[cfg(feature = "loader")]
 pub(crate) mod shared_batch;
 pub(crate) mod snapshot_ops;
 pub(crate) mod snapshots;

@@ -27,7 +27,6 @@ pub(crate) enum LogOp {
         answer: Sender<Option<QuorumState>>,
     },
     WriteQuorumState(VoteOp),
-    #[cfg_attr(not(feature = "loader"), allow(dead_code, reason = "only a `Member` asks for it"))]
     MarkNewVoter {
         mark: NewVoterMark,
         answer: Sender<Result<(), QuorumWriteError>>,

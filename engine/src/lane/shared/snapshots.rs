@@ -177,7 +177,6 @@ impl Snapshots {
     }
 
     /// A snapshot that ends before this offset does not help each follower.
-    #[cfg(feature = "loader")]
     pub(crate) fn unreadable_end(&self) -> Offset {
         *self.unreadable_end.lock()
     }

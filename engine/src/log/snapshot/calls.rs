@@ -27,7 +27,7 @@ impl MetadataLog {
     /// Starts a snapshot of the state below `id.end_offset`.
     ///
     /// The snapshot must be newer than all others. The offset must be committed and the end of a batch, and
-    /// `id.epoch` must be the epoch of this batch. [`Replayed::CaughtUp`](crate::Replayed::CaughtUp) gives
+    /// `id.epoch` must be the epoch of this batch. [`Replayed::CaughtUp`](crate::bare_log::Replayed::CaughtUp) gives
     /// such an id. The function waits until everything below the offset is durable here, so that a snapshot
     /// never contains more than the log.
     ///
@@ -50,7 +50,6 @@ impl MetadataLog {
 
     /// True if no snapshot has the records that a follower cannot get from the log: those before its start, and
     /// a batch that cannot be read.
-    #[cfg(feature = "loader")]
     pub(crate) fn lacks_snapshot(&self) -> bool {
         let extent = self.shared().contents.with(|contents| contents.extent());
         let needed_end = extent.start.max(self.shared().snapshots.unreadable_end());
@@ -60,7 +59,6 @@ impl MetadataLog {
     /// For the loader's image, if the log [lacks a snapshot](MetadataLog::lacks_snapshot). The next commit may
     /// need a follower that waits for this one. So it may also end directly before a transaction, or at the
     /// log start. The header gets the time of the image if the log has no last batch, or cannot read it.
-    #[cfg(feature = "loader")]
     pub(crate) async fn create_lacking_snapshot(
         &self,
         id: SnapshotId,

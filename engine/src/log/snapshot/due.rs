@@ -17,7 +17,7 @@ impl MetadataLog {
     /// As in Kafka, a snapshot counts from its begin, also if it failed. To repeat one earlier, for example after space was freed,
     /// call [`create_snapshot`](MetadataLog::create_snapshot) without asking.
     ///
-    /// Write it from the state at [`Replayed::CaughtUp`](crate::Replayed::CaughtUp), which has the id for
+    /// Write it from the state at [`Replayed::CaughtUp`](crate::bare_log::Replayed::CaughtUp), which has the id for
     /// [`create_snapshot`](MetadataLog::create_snapshot). `None` while a snapshot is being written, and while the committed records
     /// end inside or directly before a metadata transaction.
     pub fn snapshot_due(&self) -> Option<Offset> {

@@ -12,6 +12,7 @@ use crate::quorum::error::QuorumError;
 use crate::quorum::member::Member;
 use crate::sync::on_lane::on_lane;
 use crate::values::ids::Offset;
+use crate::values::target::target;
 use kraftlog_codecs::metadata::MetadataRecord;
 
 impl Member {
@@ -42,7 +43,7 @@ impl Member {
             return Err(QuorumError::LostLog { partition: proof.path.clone() }.into());
         }
         if let Some(first) = unknown.first() {
-            tracing::warn!(target: "kraftlog::quorum::lost_log", node = self.id().0, first = %first.path.display(), count = unknown.len(), "the metadata log does not explain some partitions; a crash can cause this, but if the log is an older copy, stop the node and run `kraftlog verify`");
+            tracing::warn!(target: target!(), node = self.id().0, first = %first.path.display(), count = unknown.len(), "the metadata log does not explain some partitions; a crash can cause this, but if the log is an older copy, stop the node and run `kraftlog verify`");
         }
         Ok(())
     }

@@ -20,6 +20,7 @@ use crate::quorum::messages::{Refusal, VoteRequest};
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::vote::QuorumWriteError;
 use crate::values::position::EpochEnd;
+use crate::values::target::target;
 use std::time::Duration;
 
 impl Member {
@@ -88,7 +89,7 @@ impl Member {
             return log.mark_new_voter(NewVoterMark::Set(Forgotten::Records)).await;
         }
         if is_unknown {
-            tracing::warn!(target: "kraftlog::quorum::new_voter", node = self.id().0, "version 0.1.3 has marked this voter as new, and it counts as one that has lost only its vote; if its disk was replaced, and another one is lost, stop it and run `kraftlog restore`");
+            tracing::warn!(target: target!(), node = self.id().0, "version 0.1.3 has marked this voter as new, and it counts as one that has lost only its vote; if its disk was replaced, and another one is lost, stop it and run `kraftlog restore`");
         } else if report.outdated_vote.is_some() && self.may_vote() && !self.is_only_voter() {
             log.mark_new_voter(NewVoterMark::Set(Forgotten::Votes)).await?;
         }

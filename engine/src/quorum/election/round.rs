@@ -16,6 +16,7 @@ use crate::quorum::messages::{Answer, Refusal, VoteRequest};
 use crate::values::election::{Election, ReplicaKey, majority_of, one_of_each_majority};
 use crate::values::ids::{NodeId, Offset};
 use crate::values::position::EpochEnd;
+use crate::values::target::target;
 use futures_util::future::{Either, select};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use std::pin::pin;
@@ -165,7 +166,7 @@ impl<'a> Round<'a> {
                 tally.missing.push(voter);
                 continue;
             };
-            tracing::info!(target: "kraftlog::quorum::round", node = self.member.id().0, epoch = self.election.epoch.0, %voter, is_pre_vote = self.is_pre_vote, result = ?answer.result, "a voter has answered");
+            tracing::info!(target: target!(), node = self.member.id().0, epoch = self.election.epoch.0, %voter, is_pre_vote = self.is_pre_vote, result = ?answer.result, "a voter has answered");
 
             self.member.learn(&answer).await?;
             self.note(&answer, &mut tally);
@@ -203,7 +204,7 @@ impl<'a> Round<'a> {
 fn belongs_to(answer: &Answer<VoteRequest, bool>, request: &VoteRequest) -> bool {
     let belongs = answer.request == *request && answer.from == request.voter.id;
     if !belongs {
-        tracing::warn!(target: "kraftlog::quorum::round", node = request.candidate.id.0, voter = %request.voter.id, sender = %answer.from, "the answer to a vote has another request or sender, and does not count; check the address of that voter, and that the network gives each response to its request");
+        tracing::warn!(target: target!(), node = request.candidate.id.0, voter = %request.voter.id, sender = %answer.from, "the answer to a vote has another request or sender, and does not count; check the address of that voter, and that the network gives each response to its request");
     }
     belongs
 }

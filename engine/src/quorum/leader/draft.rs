@@ -48,7 +48,7 @@ impl Draft {
     pub(super) fn new(image: Image, replayed: ReplayedState) -> Result<Draft, EngineError> {
         if let Some(incomplete) = image.incomplete() {
             let reason = format!("{incomplete}. This node cannot lead with that log");
-            return Err(QuorumError::NotUnderstood { reason }.into());
+            return Err(QuorumError::NotUnderstood { index: None, reason }.into());
         }
         Ok(Draft {
             owners: Owners::of(&image),
@@ -181,11 +181,13 @@ impl Room {
 
 fn explain(index: usize, refused: Refused) -> EngineError {
     let error = match refused {
-        Refused::ByRules(reason) => return QuorumError::NotReplayable { index, reason }.into(),
-        Refused::Conflict(conflict) => QuorumError::Conflict(conflict),
-        Refused::Incomplete(missing) => QuorumError::NotUnderstood { reason: explain_unknown(missing) },
+        Refused::ByRules(reason) => QuorumError::NotReplayable { index, reason },
+        Refused::Conflict(cause) => QuorumError::Conflict { index, cause },
+        Refused::Incomplete(missing) => {
+            QuorumError::NotUnderstood { index: Some(index), reason: explain_unknown(missing) }
+        }
     };
-    EngineError::from(error).about_record(index)
+    error.into()
 }
 
 /// The text of `missing` is about a record in a log, which its reader cannot change any more.

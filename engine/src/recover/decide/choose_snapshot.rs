@@ -2,8 +2,6 @@
 //!
 //! Recovery passes what it found and follows the plan. It renames and removes nothing before it has a plan,
 //! so that a refusal changes nothing.
-//!
-//! Programs can build the types of this file through their deprecated names in `snapshot`, so they cannot get new fields.
 
 use crate::recover::read::found_dir::FoundDir;
 use crate::recover::read::log_extent::LogExtent;
@@ -16,7 +14,7 @@ use crate::values::snapshot::refusal::SnapshotRefusal;
 /// Reasons why a snapshot that ends above the log end may replace the log. Without one, the log has lost
 /// records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Truncation {
+pub(crate) struct Truncation {
     /// The state file says that the replacement of the log by this snapshot had begun.
     pub intent: Option<SnapshotId>,
     /// Kafka has used the directory since the state file was written. Kafka does not record that it replaces

@@ -1,6 +1,4 @@
 //! The offsets that the valid batches of a log cover.
-//!
-//! Programs can build this type through its deprecated name in `snapshot`, so it cannot get new fields.
 
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 

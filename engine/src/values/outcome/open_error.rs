@@ -340,7 +340,7 @@ pub enum OpenError {
         /// The id in the file.
         found: NodeId,
     },
-    /// An earlier log of this [`MetadataDir`](crate::MetadataDir) was fenced because its folder was taken away, and that log is not back.
+    /// An earlier log of this [`MetadataDir`](crate::bare_log::MetadataDir) was fenced because its folder was taken away, and that log is not back.
     /// Only the open of a voter refuses this. Unlike [`LogVanished`](OpenError::LogVanished), it needs the same handle of the directory.
     #[error(
         "{} was removed, moved, or replaced while its log had records up to offset {offset}; move it back; if it is gone, this node has lost its records and its vote, so treat it as one with a new disk",

@@ -48,7 +48,7 @@ pub struct LostEnd {
     pub reached: Offset,
     /// The kind of that file.
     pub evidence: Evidence,
-    /// Records are lost. Only an [observer](crate::Role::Observer) opens such a log, and it fetches them again. If this is false, a
+    /// Records are lost. Only an [observer](crate::bare_log::Role::Observer) opens such a log, and it fetches them again. If this is false, a
     /// crash can leave the same files without the loss of an acknowledged record.
     pub is_proved: bool,
 }

@@ -2,6 +2,7 @@
 
 use crate::support::snapshots::{numbered, snapshot_file};
 use crate::support::{NO_OP, append_from_leader, batch, voters_batch};
+use kraftlog::bare_log::{Isolation, MetadataDir, Replayed};
 use kraftlog::bootstrap::Bootstrap;
 use kraftlog::codecs::batch::{Attributes, Batch, CRC_FROM, HEADER_BYTES, LENGTH_OVERHEAD};
 use kraftlog::codecs::crc::crc32c;
@@ -10,8 +11,8 @@ use kraftlog::format::{FormatPlan, FormatRequest};
 use kraftlog::io::rt::block_on;
 use kraftlog::io::{BackendChoice, Disk, Rt};
 use kraftlog::node::{Ensemble, Node, StartFindings};
-use kraftlog::snapshot::{self, Catalog, SnapshotError, fold_file_async, verify_file_async};
-use kraftlog::{Bytes, Isolation, LogConfig, MetadataDir, MetadataLog, Offset, Replayed, SnapshotId};
+use kraftlog::snapshot::{self, SnapshotError, fold_file_async, verify_file_async};
+use kraftlog::{Bytes, LogConfig, MetadataLog, Offset, SnapshotId};
 use std::io::Write;
 use std::num::NonZeroUsize;
 
@@ -21,8 +22,7 @@ fn send<F: Future + Send>(future: F) -> F {
 }
 
 #[expect(dead_code, reason = "the compiler is the test")]
-#[allow(deprecated, reason = "they must stay Send")]
-fn futures_without_a_log_are_send(disk: &dyn Disk, rt: &dyn Rt, request: &FormatRequest, catalog: &Catalog) {
+fn futures_without_a_log_are_send(disk: &dyn Disk, rt: &dyn Rt, request: &FormatRequest) {
     let (config, path) = (&request.config, request.config.metadata_dir());
     drop(send(async {
         let plan = FormatPlan::make_send(disk, request, || rt.random()).await.unwrap();
@@ -32,9 +32,6 @@ fn futures_without_a_log_are_send(disk: &dyn Disk, rt: &dyn Rt, request: &Format
     drop(send(Ensemble::load(disk, &[], path)));
     drop(send(StartFindings::read(disk, config)));
     drop(send(kraftlog::node::check_log(disk, config)));
-    drop(send(snapshot::inspect_all(disk, path, catalog)));
-    drop(send(snapshot::set_aside(disk, path, SnapshotId::ZERO)));
-    drop(send(snapshot::remove_left_overs(disk, path, &[])));
     drop(send(async {
         Node::start(config.clone()).await.unwrap().open_log().await.unwrap();
         let dir = MetadataDir::open(path, BackendChoice::Auto).await.unwrap();

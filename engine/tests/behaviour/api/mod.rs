@@ -1,4 +1,3 @@
-//! The API as a program that embeds the crate uses it, also a program for an earlier version.
+//! The API as a program that embeds the crate uses it.
 
-mod earlier_api;
 pub(crate) mod embedding;

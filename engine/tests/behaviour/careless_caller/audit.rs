@@ -6,8 +6,9 @@ use super::ledger::Election;
 use super::quorum::{ME, Quorum};
 use crate::support::chain;
 use crate::support::sim_node::try_open;
+use kraftlog::bare_log::Isolation;
 use kraftlog::loader::Loader;
-use kraftlog::{Isolation, LogConfig, MetadataLog};
+use kraftlog::{LogConfig, MetadataLog};
 use kraftlog_io::sim::{Latency, Machine, SimDisk};
 
 /// All batches of the log, after the committed ones that a snapshot has replaced. `None` if the log cannot be read, or if records

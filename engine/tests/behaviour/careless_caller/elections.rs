@@ -5,7 +5,8 @@ use super::ledger::Election;
 use super::outcome::NoResult;
 use super::quorum::{ME, voter};
 use crate::support::sim_node::state;
-use kraftlog::{Epoch, EpochEnd, Leader, NodeId, Offset, QuorumWriteError, VoteOutcome};
+use kraftlog::bare_log::{QuorumWriteError, VoteOutcome};
+use kraftlog::{Epoch, EpochEnd, Leader, NodeId, Offset};
 use kraftlog_codecs::quorum::Vote;
 use kraftlog_codecs::uuid::Uuid;
 

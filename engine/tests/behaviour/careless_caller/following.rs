@@ -4,8 +4,9 @@ use super::caller::{Caller, Rules, check_not_outdated};
 use super::history::{BatchId, numbered_record, parse};
 use super::leading::HeldTicket;
 use super::outcome::{NoResult, Outcome};
+use kraftlog::bare_log::{FetchOutcome, FollowerAppend, Ticket};
 use kraftlog::snapshot::{SnapshotBytes, SnapshotReceiver};
-use kraftlog::{Bytes, EpochEnd, FetchAnswer, FetchOutcome, FollowerAppend, Leader, Offset, Ticket};
+use kraftlog::{Bytes, EpochEnd, FetchAnswer, Leader, Offset};
 use std::fmt::Debug;
 
 /// What a leader has answered to a fetch.

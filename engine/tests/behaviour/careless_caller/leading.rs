@@ -7,7 +7,8 @@ use super::ledger::{Round, Series};
 use super::outcome::{NoResult, Outcome};
 use super::quorum::{ME, voters_batch};
 use crate::support::{NO_OP, records};
-use kraftlog::{Epoch, FetchAnswer, Offset, Ticket};
+use kraftlog::bare_log::Ticket;
+use kraftlog::{Epoch, FetchAnswer, Offset};
 use std::rc::Rc;
 
 /// A ticket, and what its answer means for the ledger.

@@ -3,9 +3,10 @@
 use super::caller::{Caller, Rules};
 use super::history::parse;
 use crate::support::chain;
+use kraftlog::bare_log::{Isolation, Replay, ReplayConflict, ReplayError, Replayed, WaitError};
 use kraftlog::bootstrap::ReplayedState;
 use kraftlog::loader::{LoadError, Loader};
-use kraftlog::{EpochEnd, Isolation, Offset, Replay, ReplayConflict, ReplayError, Replayed, WaitError};
+use kraftlog::{EpochEnd, Offset};
 
 /// For a call that waits for records, and returns those that are there also after a close.
 const WAITS: Rules = Rules { waits: true, outlives_log: true, has_steps: false, must_finish: false };

@@ -7,9 +7,8 @@
 use crate::support::snapshots::{commit_and_snapshot, numbered};
 use crate::support::{Place, Way, chain, run_on, seeds};
 use fastrand::Rng;
-use kraftlog::{
-    Epoch, ErrorKind, Isolation, LogConfig, MetadataLog, NodeId, Offset, Preallocation, SnapshotId,
-};
+use kraftlog::bare_log::Isolation;
+use kraftlog::{Epoch, ErrorKind, LogConfig, MetadataLog, NodeId, Offset, Preallocation, SnapshotId};
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};

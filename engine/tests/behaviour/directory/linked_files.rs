@@ -3,7 +3,8 @@
 use crate::support::follower::id;
 use crate::support::snapshots::{commit_and_snapshot, lived};
 use crate::support::{chain, lead};
-use kraftlog::{Isolation, Offset};
+use kraftlog::Offset;
+use kraftlog::bare_log::Isolation;
 
 on_every_backend! {
     #[not_on_sim = "the simulated disk has no links"]

@@ -1,7 +1,8 @@
 //! A lock file that another process deletes.
 
+use kraftlog::bare_log::{MetadataDir, OpenError};
 use kraftlog::io::BackendChoice;
-use kraftlog::{ErrorKind, LogConfig, MetadataDir, MetadataLog, OpenError};
+use kraftlog::{ErrorKind, LogConfig, MetadataLog};
 
 /// "Two nodes wrote to the same directory." When Kafka stops, it releases its lock first and deletes the lock
 /// file after that. A process that takes the lock between these steps has a lock on a deleted file, which

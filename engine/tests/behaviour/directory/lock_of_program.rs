@@ -1,7 +1,8 @@
 //! A log in a directory that the embedding program has locked.
 
 use crate::support::lead;
-use kraftlog::{ErrorKind, LogConfig, MetadataDir, MetadataLog, Offset};
+use kraftlog::bare_log::MetadataDir;
+use kraftlog::{ErrorKind, LogConfig, MetadataLog, Offset};
 use kraftlog_io::lock::LOCK_FILE;
 use kraftlog_io::{BackendChoice, DirLock};
 

@@ -3,8 +3,9 @@
 #![cfg(target_os = "linux")]
 
 use crate::support::broker_config;
+use kraftlog::ErrorKind;
+use kraftlog::bare_log::MetadataDir;
 use kraftlog::node::Node;
-use kraftlog::{ErrorKind, MetadataDir};
 use kraftlog_io::lock::LOCK_FILE;
 use kraftlog_io::{BackendChoice, DirLock, LockError, ThreadRt};
 use rustix::fs::{FlockOperation, fcntl_lock};

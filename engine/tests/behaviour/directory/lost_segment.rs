@@ -3,9 +3,9 @@
 use crate::support::follower::leader;
 use crate::support::sim_node::{machine, part, try_open};
 use crate::support::{Place, append, batch, chain, lead};
+use kraftlog::bare_log::{OpenError, VoteOutcome};
 use kraftlog::{
-    Bytes, Epoch, EpochEnd, ErrorKind, FetchAnswer, LogConfig, MetadataLog, NodeId, Offset, OpenError,
-    Preallocation, VoteOutcome,
+    Bytes, Epoch, EpochEnd, ErrorKind, FetchAnswer, LogConfig, MetadataLog, NodeId, Offset, Preallocation,
 };
 use kraftlog_codecs::quorum::Vote;
 use kraftlog_codecs::uuid::Uuid;

@@ -1,8 +1,9 @@
 //! The path of an open log leads to another directory: a link was changed, or the directories were renamed.
 
 use crate::support::{batch, broker_config, chain};
+use kraftlog::bare_log::MetadataDir;
 use kraftlog::node::{ControllerAnswer, LearnedClusterId, Node};
-use kraftlog::{Epoch, LogConfig, MetadataDir, MetadataLog, Offset};
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
 use kraftlog_io::BackendChoice;
 use std::fs;
 use std::path::Path;

@@ -1,7 +1,8 @@
 //! A directory has at most one open log, also if the caller names it by another path.
 
 use crate::support::{append, lead};
-use kraftlog::{DirError, ErrorKind, LogConfig, MetadataDir, OpenError};
+use kraftlog::bare_log::{DirError, MetadataDir, OpenError};
+use kraftlog::{ErrorKind, LogConfig};
 use kraftlog_io::BackendChoice;
 use std::fs;
 

@@ -3,10 +3,9 @@
 use crate::support::follower::{follow, id};
 use crate::support::sim_node::{machine, open, part, try_open};
 use crate::support::snapshots::commit_and_snapshot;
+use kraftlog::bare_log::{Isolation, OpenError, ReadError, Role};
 use kraftlog::snapshot::{SnapshotError, SnapshotReader};
-use kraftlog::{
-    Epoch, EpochEnd, FetchAnswer, Isolation, LogConfig, MetadataLog, Offset, OpenError, ReadError, Role,
-};
+use kraftlog::{Epoch, EpochEnd, FetchAnswer, LogConfig, MetadataLog, Offset};
 use kraftlog_codecs::names::segment_name;
 use kraftlog_io::sim::{Latency, Machine};
 use std::path::Path;

@@ -3,7 +3,8 @@
 use crate::support::faulty::StepFilter;
 use crate::support::wrapped::Step;
 use crate::support::{append, batch, big_batch, lead};
-use kraftlog::{AppendError, Epoch, ErrorKind, Isolation, LogConfig, Offset, Preallocation};
+use kraftlog::bare_log::{AppendError, Isolation};
+use kraftlog::{Epoch, ErrorKind, LogConfig, Offset, Preallocation};
 use kraftlog_io::Allocate;
 use std::sync::atomic::Ordering;
 

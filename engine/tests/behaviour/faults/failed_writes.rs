@@ -1,9 +1,8 @@
 //! A write, a roll, or a truncation fails. What it leaves must not harm the log after a later restart or power cut.
 
 use crate::support::sim_node::DIR;
-use kraftlog::{
-    AppendError, Epoch, LogConfig, MetadataDir, MetadataLog, Offset, OpenError, OpenReport, Preallocation,
-};
+use kraftlog::bare_log::{AppendError, MetadataDir, OpenError};
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, OpenReport, Preallocation};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_io::Op;
 use kraftlog_io::sim::{Errno, Fault, FileSystem, Latency, Machine, SimDisk};

@@ -2,8 +2,9 @@
 
 use crate::support::big_batch;
 use crate::support::sim_node::{leader, machine, open, part};
+use kraftlog::bare_log::{Isolation, MetadataDir};
 use kraftlog::snapshot::SnapshotWriteError;
-use kraftlog::{Epoch, ErrorKind, Isolation, LogConfig, MetadataDir, MetadataLog, Offset, SnapshotId};
+use kraftlog::{Epoch, ErrorKind, LogConfig, MetadataLog, Offset, SnapshotId};
 use kraftlog_io::Op;
 use kraftlog_io::sim::{Errno, Fault, FileSystem, Latency, Machine, SimDisk};
 use std::path::Path;

@@ -6,10 +6,9 @@ use crate::support::snapshots::commit_and_snapshot;
 use crate::support::wrapped::{INJECTED_PANIC, Layer, inject_panic, with_layer, wrap_lanes};
 use crate::support::{NO_OP, Place, lead};
 use futures_util::future::join;
+use kraftlog::bare_log::Isolation;
 use kraftlog::loader::Loader;
-use kraftlog::{
-    EngineError, Epoch, ErrorKind, Isolation, LogConfig, MetadataLog, NodeId, Offset, SnapshotId,
-};
+use kraftlog::{EngineError, Epoch, ErrorKind, LogConfig, MetadataLog, NodeId, Offset, SnapshotId};
 use kraftlog_codecs::metadata::RemoveTopicRecord;
 use kraftlog_io::sim::Latency;
 use kraftlog_io::{IoError, Op};
@@ -79,7 +78,9 @@ fn check_later_calls(place: &Place, lane: &str, log: MetadataLog) {
     names_panic(lane, place.run(Loader::start_without_node(&log).unwrap().wait_for(Offset(100))));
 
     let closed = log.clone().close_blocking();
-    assert!(matches!(&closed, Err(kraftlog::CloseError::Fenced(fenced)) if fenced.cause.op == Op::RunLane));
+    assert!(
+        matches!(&closed, Err(kraftlog::bare_log::CloseError::Fenced(fenced)) if fenced.cause.op == Op::RunLane)
+    );
     names_panic(lane, closed);
     assert!(place.open().0.durable_end() >= ends.durable_end);
 }

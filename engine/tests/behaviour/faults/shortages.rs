@@ -2,8 +2,9 @@
 
 use crate::support::sim_node::{DIR, machine};
 use crate::support::wrapped::wrap_lanes;
+use kraftlog::bare_log::{DirError, MetadataDir};
 use kraftlog::node::{Node, NodeConfig, StartError, StartOptions};
-use kraftlog::{DirError, ErrorKind, LogConfig, MetadataDir, MetadataLog, Offset};
+use kraftlog::{ErrorKind, LogConfig, MetadataLog, Offset};
 use kraftlog_io::sim::{Fault, Latency, Machine};
 use kraftlog_io::{BackendError, IoError, Op, Rt, UringRefusal};
 use rustix::io::Errno;

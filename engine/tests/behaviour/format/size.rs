@@ -1,12 +1,13 @@
 //! `format` with many SCRAM users: what it refuses, and what the first leader writes.
 
 use crate::support::{lead, sim_node};
+use kraftlog::bare_log::{AppendError, Isolation, MetadataDir};
 use kraftlog::bootstrap::{
     ActivateError, BootstrapError, BootstrapTooLarge, FileFault, KafkaLimit, ReplayedState,
 };
 use kraftlog::format::{FormatError, FormatPlan, FormatRequest, QuorumArgument};
 use kraftlog::node::NodeConfig;
-use kraftlog::{AppendError, Epoch, Isolation, LogConfig, MetadataDir, MetadataLog, Offset};
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
 use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batches};
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::metadata::MetadataRecord;

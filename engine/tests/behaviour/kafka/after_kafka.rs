@@ -3,8 +3,9 @@
 use crate::support::follower::{file, follow, id};
 use crate::support::sim_node::{disks_during, machine, open, part, try_open, used_bytes};
 use crate::support::{append_from_leader, batch, case};
+use kraftlog::bare_log::{Evidence, OpenError};
 use kraftlog::snapshot::SnapshotRefusal;
-use kraftlog::{Evidence, LogConfig, Offset, OpenError};
+use kraftlog::{LogConfig, Offset};
 use kraftlog_codecs::names::{checkpoint_name, offset_index_name, segment_name};
 use kraftlog_io::Op;
 use kraftlog_io::sim::{Errno, Fault, Latency, Machine, SimDisk};

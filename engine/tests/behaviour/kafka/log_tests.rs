@@ -6,11 +6,9 @@
 use crate::support::follower::{file, id, receive};
 use crate::support::snapshots::{checkpoint_names, commit_and_snapshot};
 use crate::support::{NO_OP, Place, append_from_leader, batch, batch_at};
+use kraftlog::bare_log::{DeleteError, Isolation, OpenError, Validity};
 use kraftlog::snapshot::{SnapshotRefusal, SnapshotWriteError};
-use kraftlog::{
-    DeleteError, Epoch, Isolation, LogConfig, MetadataLog, Offset, OpenError, Preallocation, SnapshotId,
-    Validity,
-};
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, Preallocation, SnapshotId};
 
 /// Older than any retention.
 const LONG_AGO_MS: i64 = 1;

@@ -2,7 +2,8 @@
 //! Kafka's own class, and does not change its bytes.
 
 use crate::support::{Place, chain};
-use kraftlog::{LogConfig, Offset, Role};
+use kraftlog::bare_log::Role;
+use kraftlog::{LogConfig, Offset};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::fs;

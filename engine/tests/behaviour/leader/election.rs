@@ -3,7 +3,9 @@
 use crate::support::follower::follow;
 use crate::support::sim_node::{both, machine, node_1, open, part, state, try_open};
 use crate::support::{append_from_leader, batch, fixtures, voters, voters_batch};
-use kraftlog::VoteOutcome::{Granted, InvalidRequest, LeaderKnown, LogBehind, OldEpoch, VotedAlready};
+use kraftlog::bare_log::VoteOutcome::{
+    Granted, InvalidRequest, LeaderKnown, LogBehind, OldEpoch, VotedAlready,
+};
 use kraftlog::{Epoch, EpochEnd, NodeId, Offset};
 use kraftlog_codecs::quorum::{QuorumState, VersionData, Vote};
 use kraftlog_codecs::uuid::Uuid;

@@ -1,7 +1,8 @@
 //! Epochs that are begun while others append.
 
 use crate::support::{batch, chain};
-use kraftlog::{AppendError, Epoch, EpochError, LogConfig, MetadataDir, MetadataLog, Offset};
+use kraftlog::bare_log::{AppendError, EpochError, MetadataDir};
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
 use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
 use std::future::{Future, poll_fn};
 use std::path::Path;

@@ -1,9 +1,8 @@
 //! Who may append, from the vote to the end of a leadership.
 
 use crate::support::{NO_OP, append, batch, case, fixtures, lead};
-use kraftlog::{
-    AppendError, Epoch, EpochError, ErrorKind, LogConfig, MetadataLog, NodeId, Offset, Voter, WaitError,
-};
+use kraftlog::bare_log::{AppendError, EpochError, WaitError};
+use kraftlog::{Epoch, ErrorKind, LogConfig, MetadataLog, NodeId, Offset, Voter};
 use kraftlog_codecs::batch::patch_offset_and_epoch;
 use kraftlog_codecs::quorum::{QuorumState, VersionData};
 

@@ -2,7 +2,8 @@
 
 use crate::support::sim_node::node_1;
 use crate::support::{voters, voters_batch};
-use kraftlog::{Epoch, EpochError, ErrorKind, LogConfig, NodeId, Offset, QuorumWriteError};
+use kraftlog::bare_log::{EpochError, QuorumWriteError};
+use kraftlog::{Epoch, ErrorKind, LogConfig, NodeId, Offset};
 use kraftlog_codecs::quorum::{QuorumState, VersionData, Vote};
 use kraftlog_codecs::uuid::Uuid;
 

@@ -3,10 +3,9 @@
 use crate::support::follower::{follow, id, leader};
 use crate::support::sim_node::{begin_and_drop, both, machine, node_1, open, part, state, try_open};
 use crate::support::{append_from_leader, batch, voters};
+use kraftlog::bare_log::{AppendError, FetchError, Isolation};
 use kraftlog::bootstrap::{ActivateError, ReplayedState};
-use kraftlog::{
-    AppendError, Epoch, EpochEnd, FetchAnswer, FetchError, Isolation, LogConfig, NodeId, Offset, Voter,
-};
+use kraftlog::{Epoch, EpochEnd, FetchAnswer, LogConfig, NodeId, Offset, Voter};
 use kraftlog_codecs::batch::Batches;
 use kraftlog_codecs::quorum::{QuorumState, VersionData, Vote};
 use kraftlog_codecs::uuid::Uuid;

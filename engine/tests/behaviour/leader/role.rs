@@ -3,10 +3,13 @@
 use crate::support::follower::{follow, id, leader};
 use crate::support::sim_node::{DIR, machine, node_1, open, part, state, try_open};
 use crate::support::{NO_OP, batch, voters};
+use kraftlog::bare_log::{
+    AppendError, EpochError, FetchError, FetchOutcome, LeadError, LeaderChangeError, OpenError,
+    QuorumWriteError,
+};
 use kraftlog::snapshot::SnapshotReceiveError;
 use kraftlog::{
-    AppendError, Bytes, Epoch, EpochEnd, EpochError, FetchAnswer, FetchError, FetchOutcome, LeadError,
-    LeaderChangeError, LogConfig, MetadataLog, NodeId, Offset, OpenError, QuorumWriteError, Voter, VoterSet,
+    Bytes, Epoch, EpochEnd, FetchAnswer, LogConfig, MetadataLog, NodeId, Offset, Voter, VoterSet,
 };
 use kraftlog_codecs::quorum::{QuorumState, VersionData};
 use kraftlog_io::sim::{Latency, Machine};

@@ -2,7 +2,8 @@
 
 use crate::support::sim_node::{begin_and_drop, both, leader, machine, open, state, try_open};
 use crate::support::{NO_OP, append_from_leader, batch, big_batch, voters_batch};
-use kraftlog::{AppendError, Epoch, ErrorKind, LogConfig, MetadataLog, Offset, Ticket};
+use kraftlog::bare_log::{AppendError, Ticket};
+use kraftlog::{Epoch, ErrorKind, LogConfig, MetadataLog, Offset};
 use kraftlog_io::Op;
 use kraftlog_io::sim::{Errno, Fault, Latency, Machine};
 

@@ -3,11 +3,12 @@
 use super::images::{commit, topic};
 use crate::support::lead;
 use crate::support::records::version;
+use kraftlog::bare_log::MetadataDir;
 use kraftlog::image::Image;
 use kraftlog::loader::Loader;
 use kraftlog::offline::snapshot_image;
 use kraftlog::snapshot::fold_file;
-use kraftlog::{Epoch, LogConfig, MetadataDir, MetadataLog, Offset, SnapshotId};
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, SnapshotId};
 use kraftlog_codecs::metadata::{ArrayBuf, MetadataRecord, PartitionRecord};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::rt::block_on;

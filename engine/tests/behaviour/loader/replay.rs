@@ -3,11 +3,9 @@
 use crate::support::follower::begin;
 use crate::support::snapshots::*;
 use crate::support::{Place, append, fixtures, lead};
+use kraftlog::bare_log::{MetadataDir, Replay, ReplayError, Replayed};
 use kraftlog::snapshot::{SnapshotFault, SnapshotRefusal};
-use kraftlog::{
-    Epoch, ErrorKind, LogConfig, MetadataDir, MetadataLog, NodeId, Offset, Replay, ReplayError, Replayed,
-    SnapshotId,
-};
+use kraftlog::{Epoch, ErrorKind, LogConfig, MetadataLog, NodeId, Offset, SnapshotId};
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_io::Op;
 use kraftlog_io::sim::{Errno, Fault, Machine};

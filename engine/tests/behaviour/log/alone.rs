@@ -271,7 +271,7 @@ fn the_advice_for_a_damaged_log_keeps_the_records_before_the_damage() {
     assert!(error.to_string().contains("`MetadataLog::open` and the `role` `Observer`"), "{error}");
 
     let mut config = LogConfig::for_own_records();
-    config.role = kraftlog::Role::Observer;
+    config.role = kraftlog::bare_log::Role::Observer;
     block_on(open_bare(folder.path(), config).unwrap().close()).unwrap();
 
     let log = try_open(folder.path()).unwrap();

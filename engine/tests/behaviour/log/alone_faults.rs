@@ -2,9 +2,10 @@
 
 use crate::support::chain;
 use crate::support::sim_node::used_bytes;
+use kraftlog::bare_log::Replayed;
 use kraftlog::io::Op;
 use kraftlog::io::sim::{Errno, Fault, FileSystem, Latency, Machine, SimDisk};
-use kraftlog::{EngineError, LogConfig, MetadataLog, Offset, Replayed, SnapshotId};
+use kraftlog::{EngineError, LogConfig, MetadataLog, Offset, SnapshotId};
 use kraftlog_codecs::crc;
 use kraftlog_core::internal;
 use std::collections::HashMap;

@@ -1,10 +1,9 @@
 //! Appending: tickets, groups, order, epochs, bounds.
 
 use crate::support::{Client, append, batch, big_batch, lead};
+use kraftlog::bare_log::{AppendError, EpochError, Isolation, MetadataDir};
 use kraftlog::io::BackendChoice;
-use kraftlog::{
-    AppendError, Epoch, EpochError, ErrorKind, Isolation, LogConfig, MetadataDir, MetadataLog, Offset,
-};
+use kraftlog::{Epoch, ErrorKind, LogConfig, MetadataLog, Offset};
 
 on_every_backend! {
     fn what_was_acknowledged_is_there_after_a_restart(place: &Place) {
@@ -53,7 +52,7 @@ on_every_backend! {
         lead(&log, 1, 0);
         let tickets: Vec<_> = (0..200).map(|_| append(&log, 1, 1)).collect();
         tickets[199].durable_blocking().unwrap();
-        assert!(tickets.iter().all(kraftlog::Ticket::is_settled));
+        assert!(tickets.iter().all(kraftlog::bare_log::Ticket::is_settled));
     }
 
     fn a_dropped_ticket_changes_nothing(place: &Place) {
@@ -167,7 +166,7 @@ on_every_backend! {
         // Together with others that do not wait.
         let tickets: Vec<_> = (0..10).map(|_| append(&log, 1, 1)).collect();
         assert_eq!(log.append_and_wait(Epoch(1), batch(0, 1, 1)).unwrap().first, Offset(60));
-        assert!(tickets.iter().all(kraftlog::Ticket::is_settled));
+        assert!(tickets.iter().all(kraftlog::bare_log::Ticket::is_settled));
         let error = log.append_and_wait(Epoch(2), batch(0, 2, 1)).unwrap_err();
         assert!(matches!(error, AppendError::WrongEpoch { .. }), "{error}");
     }

@@ -2,7 +2,8 @@
 
 use crate::support::sim_node::{leader, machine, open, part};
 use crate::support::{batch, big_batch, lead};
-use kraftlog::{AppendError, Epoch, MetadataLog, Offset};
+use kraftlog::bare_log::AppendError;
+use kraftlog::{Epoch, MetadataLog, Offset};
 use kraftlog_io::Op;
 use kraftlog_io::sim::{Errno, Fault, FileSystem, Latency, Machine, SimDisk};
 use std::collections::BTreeMap;

@@ -3,7 +3,8 @@
 use crate::support::NO_OP;
 use crate::support::follower::{begin, file, id};
 use crate::support::sim_node::{begin_and_drop, both, machine, open};
-use kraftlog::{Epoch, Isolation, LogConfig, MetadataLog, Offset, QuorumWriteError, WaitError};
+use kraftlog::bare_log::{Isolation, QuorumWriteError, WaitError};
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
 use kraftlog_io::sim::Latency;
 use std::time::Duration;
 
@@ -87,6 +88,6 @@ fn an_open_waits_for_a_close_that_was_dropped() {
         begin_and_drop(log.clone().close()).await;
 
         open(&machine).await.close().await.unwrap();
-        assert!(matches!(log.close().await, Err(kraftlog::CloseError::Closed)));
+        assert!(matches!(log.close().await, Err(kraftlog::bare_log::CloseError::Closed)));
     });
 }

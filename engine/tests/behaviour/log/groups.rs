@@ -2,7 +2,8 @@
 
 use crate::support::sim_node::{DIR, Work, leader, machine, open, part, state, together, try_open};
 use crate::support::{big_batch, each_seed};
-use kraftlog::{AppendError, Epoch, LogConfig, MetadataDir, MetadataLog, Offset, Ticket};
+use kraftlog::bare_log::{AppendError, MetadataDir, Ticket};
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
 use kraftlog_io::sim::{Latency, Machine};
 use kraftlog_io::{BoxFuture, DirId, HeldLock, IoError, LaneFn, LockError, Op, Rt};
 use parking_lot::Mutex;

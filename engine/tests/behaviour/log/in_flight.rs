@@ -3,8 +3,9 @@
 use crate::support::follower::follow;
 use crate::support::sim_node::{both, machine, try_open};
 use crate::support::{NO_OP, append, batch, broker_config};
+use kraftlog::bare_log::{Isolation, ReadError};
 use kraftlog::node::{LearnedClusterId, Node, StartOptions};
-use kraftlog::{Epoch, Isolation, LogConfig, MetadataLog, Offset, ReadError, SnapshotId};
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, SnapshotId};
 use kraftlog_io::sim::{Latency, Machine};
 use kraftlog_io::{Op, TOGETHER_MAX, together};
 use std::sync::mpsc::channel;

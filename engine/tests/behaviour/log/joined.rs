@@ -2,7 +2,8 @@
 
 use crate::support::big_batch;
 use crate::support::sim_node::{Work, machine, open, part, together, try_open};
-use kraftlog::{AppendError, Epoch, Isolation, LogConfig, MetadataLog, Offset, Ticket};
+use kraftlog::bare_log::{AppendError, Isolation, Ticket};
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
 use kraftlog_codecs::names::segment_name;
 use kraftlog_io::Op;
 use kraftlog_io::sim::{Errno, Fault, Latency, Machine};

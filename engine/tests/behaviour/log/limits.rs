@@ -3,7 +3,8 @@
 use crate::open::damaged_segment::fresh;
 use crate::support::follower::id;
 use crate::support::{NO_OP, append, batch, big_batch, lead};
-use kraftlog::{AppendError, Epoch, EpochEnd, FetchAnswer, Isolation, LogConfig, Offset};
+use kraftlog::bare_log::{AppendError, Isolation};
+use kraftlog::{Epoch, EpochEnd, FetchAnswer, LogConfig, Offset};
 
 const MIB: usize = 1 << 20;
 /// Kafka's Raft client reads with this limit.

@@ -2,7 +2,8 @@
 
 use crate::support::sim_node::{machine, open, try_open};
 use crate::support::{batch, chain};
-use kraftlog::{Epoch, EpochEnd, LogConfig, Offset, OpenError};
+use kraftlog::bare_log::OpenError;
+use kraftlog::{Epoch, EpochEnd, LogConfig, Offset};
 use kraftlog_codecs::batch::patch_offset_and_epoch;
 use kraftlog_io::sim::Latency;
 
@@ -35,7 +36,7 @@ fn an_impossible_end_of_an_epoch_truncates_nothing() {
         for end_offset in [i64::MIN, -1].map(Offset) {
             let end = EpochEnd { epoch: Epoch(1), end_offset };
             let refused = log.truncate_to_end_offset(end).await.unwrap_err();
-            assert!(matches!(refused, kraftlog::TruncateError::Committed { .. }), "{refused}");
+            assert!(matches!(refused, kraftlog::bare_log::TruncateError::Committed { .. }), "{refused}");
         }
         assert_eq!(log.end_offset(), Offset(3));
     });

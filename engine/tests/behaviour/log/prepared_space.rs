@@ -1,7 +1,8 @@
 //! Prepared space never makes the active segment longer than a segment, or a file of this process, may become.
 
 use crate::support::{Place, Way, big_batch, chain, run_on};
-use kraftlog::{AppendError, Epoch, LogConfig, MetadataLog, Offset, Preallocation};
+use kraftlog::bare_log::AppendError;
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, Preallocation};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::time::Duration;
 

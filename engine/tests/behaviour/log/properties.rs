@@ -2,8 +2,9 @@
 
 use crate::support::snapshots::numbered;
 use crate::support::{Place, batch, batch_at, big_batch};
+use kraftlog::bare_log::AppendError;
 use kraftlog::node::NodeConfig;
-use kraftlog::{AppendError, Epoch, LogConfig, MetadataLog, Offset, SnapshotId};
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, SnapshotId};
 use kraftlog_codecs::properties::Properties;
 use std::time::Duration;
 

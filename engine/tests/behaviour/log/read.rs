@@ -1,7 +1,8 @@
 //! Reads, rolls and index files.
 
 use crate::support::{append, batch, batch_at, big_batch, lead};
-use kraftlog::{Epoch, ErrorKind, Isolation, LogConfig, Offset, ReadError};
+use kraftlog::bare_log::{Isolation, ReadError};
+use kraftlog::{Epoch, ErrorKind, LogConfig, Offset};
 use kraftlog_codecs::index::OffsetIndex;
 
 fn small_segments() -> LogConfig {

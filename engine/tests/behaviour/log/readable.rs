@@ -3,7 +3,8 @@
 use crate::support::answer::answer;
 use crate::support::sim_node::{leader, machine};
 use crate::support::{append, batch, batch_at, lead};
-use kraftlog::{AppendError, Isolation, LogConfig, Offset};
+use kraftlog::bare_log::{AppendError, Isolation};
+use kraftlog::{LogConfig, Offset};
 use kraftlog_io::Op;
 use kraftlog_io::sim::Latency;
 use std::sync::atomic::Ordering;

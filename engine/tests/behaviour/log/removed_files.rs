@@ -3,7 +3,8 @@
 use crate::support::follower::{file, follow, id, receive};
 use crate::support::sim_node::{machine, try_open};
 use crate::support::snapshots::commit_and_snapshot;
-use kraftlog::{DeleteError, Isolation, LogConfig, MetadataLog, Offset};
+use kraftlog::bare_log::{DeleteError, Isolation};
+use kraftlog::{LogConfig, MetadataLog, Offset};
 use kraftlog_io::Op;
 use kraftlog_io::sim::{Errno, Fault, Latency, Machine};
 use std::time::Duration;

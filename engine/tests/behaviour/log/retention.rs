@@ -3,11 +3,9 @@
 use crate::support::sim_node::{disks_during, in_lane, machine, part, try_open, used_bytes};
 use crate::support::snapshots::{checkpoint_names, numbered};
 use crate::support::{Place, append, append_from_leader, batch_at, big_batch, chain, voters, voters_batch};
+use kraftlog::bare_log::{DeleteError, Isolation, ReadError};
 use kraftlog::snapshot::SnapshotError;
-use kraftlog::{
-    DeleteError, Epoch, ErrorKind, Isolation, LogConfig, MetadataLog, Offset, Preallocation, ReadError,
-    SnapshotId,
-};
+use kraftlog::{Epoch, ErrorKind, LogConfig, MetadataLog, Offset, Preallocation, SnapshotId};
 use kraftlog_io::sim::{Errno, Fault, Latency, Machine};
 use kraftlog_io::{Op, OpenHow};
 use std::path::{Path, PathBuf};

@@ -2,7 +2,8 @@
 
 use crate::support::big_batch;
 use crate::support::sim_node::{leader, machine, open, part, try_open, used_bytes};
-use kraftlog::{AppendError, Epoch, ErrorKind, LogConfig, MetadataLog, Offset, Preallocation};
+use kraftlog::bare_log::AppendError;
+use kraftlog::{Epoch, ErrorKind, LogConfig, MetadataLog, Offset, Preallocation};
 use kraftlog_io::Op;
 use kraftlog_io::sim::{Errno, Fault, Latency, Machine, Step};
 use parking_lot::Mutex;

@@ -4,13 +4,14 @@ use super::nodes::*;
 use crate::support::Place;
 use futures_util::FutureExt;
 use futures_util::future::{join, join3};
+use kraftlog::bare_log::{AppendError, Isolation};
 use kraftlog::codecs::metadata::{
     AbortTransactionRecord, ClearElrRecord, PartitionRecord, TopicRecord, UserScramCredentialRecord,
 };
 use kraftlog::io::sim::Latency;
 use kraftlog::prelude::*;
 use kraftlog::quorum::{FetchReply, QuorumError, Refusal};
-use kraftlog::{AppendError, EpochEnd, FetchAnswer, Isolation};
+use kraftlog::{EpochEnd, FetchAnswer};
 use std::future::pending;
 use std::pin::pin;
 use std::sync::Arc;

@@ -241,7 +241,7 @@ pub(super) async fn fetch_up_to(leader: &Member, other: &Member, end: Offset) {
         let answer = ask(leader, &follower, 70).await;
         let is_there = other.ends().end == end
             && leader.unchecked_log().validate(end, other.unchecked_log().last_epoch())
-                == kraftlog::Validity::Valid;
+                == kraftlog::bare_log::Validity::Valid;
         if is_there && answer.result.is_ok() {
             return;
         }

@@ -270,8 +270,7 @@ fn a_conflict_names_the_index_of_its_record() {
         records[321] = record!(BrokerRegistrationChangeRecord { broker_id: 6, fenced: 1 });
 
         let error = leadership.append(records).unwrap_err();
-        assert_eq!(error.record_index(), Some(321));
         assert!(error.to_string().starts_with("record 321 of this append: "), "{error}");
-        assert!(matches!(error.downcast_ref(), Some(QuorumError::Conflict(_))));
+        assert!(matches!(error.downcast_ref(), Some(QuorumError::Conflict { index: 321, .. })));
     });
 }

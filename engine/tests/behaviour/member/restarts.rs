@@ -3,7 +3,7 @@
 use super::nodes::*;
 use crate::support::sim_node::begin_and_drop;
 use crate::support::{Place, run_on_sim};
-use kraftlog::CloseError;
+use kraftlog::bare_log::CloseError;
 use kraftlog::prelude::*;
 use std::future::poll_fn;
 use std::pin::pin;

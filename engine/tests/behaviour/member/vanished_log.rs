@@ -4,7 +4,7 @@ use super::nodes::*;
 use crate::support::sim_node::in_lane;
 use crate::support::{Place, Way};
 use futures_util::future::join;
-use kraftlog::OpenError;
+use kraftlog::bare_log::OpenError;
 use kraftlog::io::sim::{FileSystem, Latency, Machine, SimDisk};
 use kraftlog::prelude::*;
 use std::collections::BTreeSet;

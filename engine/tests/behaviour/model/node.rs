@@ -4,10 +4,10 @@ use super::operation::{Operation, Received, Shape};
 use super::reference::{Answer, Batch, Reference, Snapshot, Validity as Expected};
 use crate::support::snapshots::snapshot_file;
 use crate::support::{Place, batch, big_batch, chain, voters_batch};
+use kraftlog::bare_log::{FetchOutcome, Isolation, MetadataDir, Ticket, Validity};
 use kraftlog::snapshot::{SnapshotBytes, SnapshotReceiveError, SnapshotReceiver};
 use kraftlog::{
-    Epoch, EpochEnd, FetchAnswer, FetchOutcome, Isolation, Leader, LogConfig, MetadataDir, MetadataLog,
-    NodeId, Offset, SnapshotId, Ticket, Validity, VoterSet,
+    Epoch, EpochEnd, FetchAnswer, Leader, LogConfig, MetadataLog, NodeId, Offset, SnapshotId, VoterSet,
 };
 use kraftlog_codecs::batch::Batches;
 use std::collections::BTreeSet;
@@ -93,7 +93,7 @@ impl<'a> Node<'a> {
                 let batches = build((end + gap).max(0), (epoch + newer).max(0), *changes, batches);
                 let last = batches.last().map_or(0, |batch| batch.epoch) + follows;
                 let queued = log.append_as_follower(Epoch(last), joined(&batches));
-                let queued = queued.map(kraftlog::FollowerAppend::ticket);
+                let queued = queued.map(kraftlog::bare_log::FollowerAppend::ticket);
                 let expected = reference.append_as_follower(last, &batches);
                 same(
                     expected,

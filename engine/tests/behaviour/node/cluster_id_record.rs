@@ -2,12 +2,13 @@
 
 use crate::support::records::{abort, begin, cluster_id, end, version};
 use crate::support::{Place, lead};
+use kraftlog::bare_log::Replayed;
 use kraftlog::bootstrap::{
     ActivateError, ActivationError, BootstrapError, ClusterIdError, FileFault, HistoryError, ReplayedState,
     metadata_version_upgrade,
 };
 use kraftlog::format::{CheckpointTimes, zero_checkpoint};
-use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, Replayed, SnapshotId};
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, SnapshotId};
 use kraftlog_codecs::features::MetadataVersion;
 
 const ID: &str = "Jk01gj4RQRegVl2GLqYuTg";

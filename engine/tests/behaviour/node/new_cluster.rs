@@ -3,10 +3,11 @@
 
 use crate::support::chain;
 use crate::support::sim_node::in_lane;
+use kraftlog::bare_log::{FetchOutcome, Replayed};
 use kraftlog::bootstrap::ReplayedState;
 use kraftlog::format::{FormatPlan, FormatRequest, QuorumArgument};
 use kraftlog::node::{LearnError, LearnedClusterId, Node, NodeConfig, StartOptions};
-use kraftlog::{Epoch, FetchOutcome, Leader, MetadataLog, NodeId, Replayed, Voter, VoterSet};
+use kraftlog::{Epoch, Leader, MetadataLog, NodeId, Voter, VoterSet};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::properties::Properties;

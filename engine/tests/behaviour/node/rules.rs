@@ -1,8 +1,9 @@
 //! Every state of `meta.properties` that a start can find, for every role of a node: started, or refused without a change.
 
 use crate::support::{Place, chain, fixtures};
+use kraftlog::bare_log::{OpenError, Role};
 use kraftlog::node::{Node, NodeConfig, StartError, StartFindings, StartOptions, StartRole, StartWarning};
-use kraftlog::{LogConfig, OpenError, Role, Voter, VoterSet};
+use kraftlog::{LogConfig, Voter, VoterSet};
 use kraftlog_codecs::properties::Properties;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

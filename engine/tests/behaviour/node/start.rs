@@ -1,8 +1,9 @@
 //! Start of a node: the identity of all its log directories.
 
 use crate::support::Place;
+use kraftlog::bare_log::Role;
 use kraftlog::node::{Node, NodeConfig, StartError, StartOptions};
-use kraftlog::{ErrorKind, NodeId, Role};
+use kraftlog::{ErrorKind, NodeId};
 use kraftlog_codecs::properties::Properties;
 use std::path::PathBuf;
 use std::sync::Arc;

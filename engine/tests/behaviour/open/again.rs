@@ -2,7 +2,8 @@
 
 use crate::support::sim_node::{DIR, begin_and_drop, both, machine, open, part, state, try_open};
 use crate::support::{append, batch, lead};
-use kraftlog::{Epoch, LogConfig, MetadataDir, MetadataLog, Offset, OpenError, Preallocation, SnapshotId};
+use kraftlog::bare_log::{MetadataDir, OpenError};
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, Preallocation, SnapshotId};
 use kraftlog_io::sim::{Latency, Machine};
 use std::path::Path;
 

@@ -1,7 +1,8 @@
 //! The copies in `kraftlog.cut/` of a cut over several segments, which only an observer makes.
 
 use crate::support::big_batch;
-use kraftlog::{LogConfig, Role};
+use kraftlog::LogConfig;
+use kraftlog::bare_log::Role;
 
 const MIB: usize = 1 << 20;
 

@@ -1,7 +1,8 @@
 //! A segment of Kafka with a torn end, a wrong checksum, a wrong length, or only random bytes.
 
 use crate::support::{Place, case};
-use kraftlog::{Offset, OpenError};
+use kraftlog::Offset;
+use kraftlog::bare_log::OpenError;
 
 pub(crate) fn fx_log() -> Vec<u8> {
     let bytes = case("fx-log.hex");

@@ -2,7 +2,8 @@
 
 use crate::support::sim_node::{disks_during, machine, part, state, try_open, used_bytes};
 use crate::support::{Place, append_from_leader, batch, big_batch, case, lead};
-use kraftlog::{Epoch, ErrorKind, Isolation, LogConfig, Offset, OpenError, Preallocation, SnapshotId};
+use kraftlog::bare_log::{Isolation, OpenError};
+use kraftlog::{Epoch, ErrorKind, LogConfig, Offset, Preallocation, SnapshotId};
 use kraftlog_io::Op;
 use kraftlog_io::sim::{Fault, Latency, Machine};
 use rustix::io::Errno;

@@ -5,11 +5,12 @@ use crate::support::follower::id;
 use crate::support::sim_node::{DIR, in_lane, node_1, part, state, try_open};
 use crate::support::{batch, chain, each_seed, seeds, voters};
 use fastrand::Rng;
+use kraftlog::bare_log::Role;
 use kraftlog::inspect::{
     DAMAGED_PLACES_MAX, DamagedPlace, FoundSegment, LogFiles, OpenPlan, OpenRefusal, ReadOptions,
     SegmentVisitor, SegmentsRead, read_segments, would_open,
 };
-use kraftlog::{LogConfig, NodeId, Offset, Role};
+use kraftlog::{LogConfig, NodeId, Offset};
 use kraftlog_codecs::batch::{Batch, CRC_FROM};
 use kraftlog_codecs::names::{QUORUM_STATE, segment_name};
 use kraftlog_io::PortableDisk;

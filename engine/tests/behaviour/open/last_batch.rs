@@ -2,7 +2,8 @@
 
 use crate::support::batch;
 use crate::support::sim_node::{disks_during, machine, part, state, try_open};
-use kraftlog::{Epoch, Evidence, LogConfig, MetadataLog, Offset, OpenError, Preallocation};
+use kraftlog::bare_log::{Evidence, OpenError};
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, Preallocation};
 use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchHeader, BatchOptions};
 use kraftlog_io::sim::{AllCrashes, Latency, Machine, SimDisk};
 use std::ops::Range;

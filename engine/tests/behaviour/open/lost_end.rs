@@ -4,8 +4,9 @@ use crate::support::batch;
 use crate::support::follower::{file, id};
 use crate::support::sim_node::{DIR, in_lane, machine, node_1, part, state, try_open};
 use crate::support::snapshots::snapshot_file;
+use kraftlog::bare_log::{Evidence, OpenError, Role};
 use kraftlog::offline::{Directory, Kind, NodeReport, Target, VerifyOptions};
-use kraftlog::{Epoch, Evidence, LogConfig, Offset, OpenError, OpenReport, Role, Voter, VoterSet};
+use kraftlog::{Epoch, LogConfig, Offset, OpenReport, Voter, VoterSet};
 use kraftlog_codecs::names::{
     LEADER_EPOCH_CHECKPOINT, QUORUM_STATE, checkpoint_name, offset_index_name, producer_snapshot_name,
     segment_name,

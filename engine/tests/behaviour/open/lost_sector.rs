@@ -1,10 +1,8 @@
 //! What open does after a disk lost a sector: it truncates an interrupted write, and refuses a log whose
 //! acknowledged batches are damaged.
 
-use kraftlog::{
-    Epoch, Isolation, LogConfig, MetadataDir, MetadataLog, Offset, OpenError, OpenReport, Preallocation,
-    ReadError,
-};
+use kraftlog::bare_log::{Isolation, MetadataDir, OpenError, ReadError};
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, OpenReport, Preallocation};
 use kraftlog_codecs::batch::{BatchHeader, CRC_FROM, patch_offset_and_epoch};
 use kraftlog_codecs::crc::crc32c;
 use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};

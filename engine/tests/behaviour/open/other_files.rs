@@ -2,7 +2,8 @@
 
 use super::damaged_segment::{fresh, fx_log};
 use crate::support::case;
-use kraftlog::{Epoch, LogConfig, OpenError};
+use kraftlog::bare_log::OpenError;
+use kraftlog::{Epoch, LogConfig};
 use kraftlog_codecs::quorum::QuorumStateError;
 use std::fs;
 

@@ -1,7 +1,8 @@
 //! Power cuts while a sync runs: any part of what it covers can be durable, and nothing of it is acknowledged.
 
 use crate::support::{batch, chain};
-use kraftlog::{Epoch, LogConfig, MetadataDir, MetadataLog, Offset};
+use kraftlog::bare_log::MetadataDir;
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
 use kraftlog_codecs::quorum::{QuorumState, VersionData};
 use kraftlog_io::sim::{AllCrashes, FileSystem, Latency, Machine, SimDisk};
 use std::path::Path;

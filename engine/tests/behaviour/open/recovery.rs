@@ -2,9 +2,8 @@
 
 use super::state_file::{edit_state, remove_hints};
 use crate::support::{Place, append, batch, big_batch, case, chain, lead};
-use kraftlog::{
-    Epoch, ErrorKind, Evidence, Isolation, LogConfig, Offset, OpenError, Preallocation, Role, Scanned,
-};
+use kraftlog::bare_log::{Evidence, Isolation, OpenError, Role, Scanned};
+use kraftlog::{Epoch, ErrorKind, LogConfig, Offset, Preallocation};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 
 /// Ten batches of one record, closed.

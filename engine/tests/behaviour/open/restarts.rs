@@ -1,7 +1,8 @@
 //! What a log remembers from one open to the next, and what it tells tasks that wait.
 
 use crate::support::{append, batch, lead};
-use kraftlog::{Epoch, LogConfig, MetadataDir, MetadataLog, Offset, OpenError};
+use kraftlog::bare_log::{MetadataDir, OpenError};
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
 use kraftlog_io::Op;
 use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
 use std::cell::RefCell;

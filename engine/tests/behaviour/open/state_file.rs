@@ -2,7 +2,8 @@
 
 use crate::support::sim_node::{leader, machine, open, state};
 use crate::support::{Place, batch, case, lead};
-use kraftlog::{Epoch, Offset, Scanned, TruncateError};
+use kraftlog::bare_log::{Scanned, TruncateError};
+use kraftlog::{Epoch, Offset};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::control::{ControlRecord, KRaftVersion};
 use kraftlog_io::sim::{Latency, Machine};

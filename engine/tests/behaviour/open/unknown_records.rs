@@ -2,7 +2,8 @@
 
 use super::damaged_segment::{fresh, fx_log};
 use crate::support::case;
-use kraftlog::{ErrorKind, Offset, OpenError};
+use kraftlog::bare_log::OpenError;
+use kraftlog::{ErrorKind, Offset};
 
 on_every_backend! {
     fn an_unknown_control_type_stopped_the_node(place: &Place) {

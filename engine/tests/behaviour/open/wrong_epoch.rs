@@ -3,7 +3,8 @@
 
 use super::state_file::remove_hints;
 use crate::support::{Place, lead};
-use kraftlog::{Epoch, Offset, OpenError};
+use kraftlog::bare_log::OpenError;
+use kraftlog::{Epoch, Offset};
 use kraftlog_codecs::batch::{BatchHeader, patch_offset_and_epoch};
 
 /// Five batches of epoch 1 and five of epoch 3, closed. Returns the position of each batch.

@@ -1,10 +1,8 @@
 //! Appending what a leader sent.
 
 use crate::support::{append, batch, big_batch, lead};
-use kraftlog::{
-    AppendError, Epoch, EpochEnd, ErrorKind, FollowerAppend, LogConfig, MetadataLog, Offset, Validity, Voter,
-    VoterSet,
-};
+use kraftlog::bare_log::{AppendError, FollowerAppend, Validity};
+use kraftlog::{Epoch, EpochEnd, ErrorKind, LogConfig, MetadataLog, Offset, Voter, VoterSet};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::control::{ControlRecord, KRaftVersion};
 

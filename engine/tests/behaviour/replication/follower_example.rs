@@ -4,11 +4,13 @@
 use crate::support::sim_node::disks_during;
 use crate::support::snapshots::numbered;
 use crate::support::{append_from_leader, batch};
-use kraftlog::{Epoch, Isolation, LogConfig, MetadataDir, NodeId, Offset, SnapshotId};
+use kraftlog::bare_log::{Isolation, MetadataDir};
+use kraftlog::{Epoch, LogConfig, NodeId, Offset, SnapshotId};
 use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
 use std::path::Path;
 
-use kraftlog::{FetchOutcome, Leader, MetadataLog};
+use kraftlog::bare_log::FetchOutcome;
+use kraftlog::{Leader, MetadataLog};
 
 #[rustfmt::skip] // As in the documentation.
 async fn follow(log: &MetadataLog, from: Leader, leader: &MetadataLog) -> Result<(), Box<dyn std::error::Error>> {

@@ -3,11 +3,9 @@
 use crate::support::follower::{file, follow, id, leader};
 use crate::support::sim_node::{both, machine, part, try_open};
 use crate::support::{append_from_leader, batch};
+use kraftlog::bare_log::{FetchError, FetchOutcome, OpenError, TruncateError};
 use kraftlog::snapshot::{SnapshotBytes, SnapshotReceiveError, SnapshotReceiver, StoredSnapshot};
-use kraftlog::{
-    Epoch, EpochEnd, ErrorKind, FetchAnswer, FetchError, FetchOutcome, LogConfig, MetadataLog, NodeId,
-    Offset, OpenError, SnapshotId, TruncateError,
-};
+use kraftlog::{Epoch, EpochEnd, ErrorKind, FetchAnswer, LogConfig, MetadataLog, NodeId, Offset, SnapshotId};
 use kraftlog_io::sim::{Errno, Fault, Latency};
 
 async fn fill(mut receiver: SnapshotReceiver, file: &[u8]) -> SnapshotReceiver {

@@ -6,11 +6,9 @@
 
 use crate::support::sim_node::{Work, state, together, try_open_in};
 use crate::support::{NO_OP, batch, chain, seeds};
+use kraftlog::bare_log::{FetchOutcome, Isolation};
 use kraftlog::snapshot::{SnapshotReceiveError, SnapshotReceiver};
-use kraftlog::{
-    Epoch, EpochEnd, FetchAnswer, FetchOutcome, Isolation, Leader, LogConfig, MetadataLog, NodeId, Offset,
-    SnapshotId,
-};
+use kraftlog::{Epoch, EpochEnd, FetchAnswer, Leader, LogConfig, MetadataLog, NodeId, Offset, SnapshotId};
 use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
 use std::cell::RefCell;
 use std::panic::catch_unwind;

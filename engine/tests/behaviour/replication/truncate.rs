@@ -2,10 +2,8 @@
 
 use crate::support::sim_node::{DIR, both, disks_during, leader, machine, part, try_open, used_bytes};
 use crate::support::{Place, append, append_from_leader, batch, batch_at, big_batch, chain, lead};
-use kraftlog::{
-    AppendError, Epoch, EpochEnd, EpochError, ErrorKind, Isolation, LogConfig, MetadataLog, NodeId, Offset,
-    TruncateError, Voter, VoterSet,
-};
+use kraftlog::bare_log::{AppendError, EpochError, Isolation, TruncateError};
+use kraftlog::{Epoch, EpochEnd, ErrorKind, LogConfig, MetadataLog, NodeId, Offset, Voter, VoterSet};
 use kraftlog_codecs::batch::{Batch, Batches};
 use kraftlog_codecs::index::TimeIndex;
 use kraftlog_io::Op;

@@ -2,11 +2,12 @@
 
 use crate::support::follower::{id, receive};
 use crate::support::{Place, append_from_leader};
+use kraftlog::bare_log::Scanned;
 use kraftlog::codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog::codecs::crc::crc32c;
 use kraftlog::snapshot::EncodeRefusal;
 use kraftlog::snapshot::SnapshotWriteError::{self, *};
-use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, Scanned};
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
 
 const BEGIN: &[u8] = &[1, 23, 0, 0];
 const END: &[u8] = &[1, 24, 0, 0];

@@ -3,8 +3,9 @@
 
 use crate::support::snapshots::*;
 use crate::support::{NO_OP, Place, append, case, fixtures, lead};
+use kraftlog::bare_log::OpenError;
 use kraftlog::snapshot::{SnapshotError, SnapshotFault, SnapshotWriteError};
-use kraftlog::{Epoch, ErrorKind, LogConfig, Offset, OpenError, SnapshotId};
+use kraftlog::{Epoch, ErrorKind, LogConfig, Offset, SnapshotId};
 use std::fs;
 use std::path::Path;
 
@@ -15,7 +16,7 @@ fn id(end_offset: i64, epoch: i32) -> SnapshotId {
 const FILE_8_1: &str = "00000000000000000008-0000000001.checkpoint";
 
 fn timestamp_of_batch(log: &kraftlog::MetadataLog, base: i64) -> i64 {
-    let fetched = log.read_blocking(Offset(base), kraftlog::Isolation::Uncommitted, 1).unwrap();
+    let fetched = log.read_blocking(Offset(base), kraftlog::bare_log::Isolation::Uncommitted, 1).unwrap();
     kraftlog_codecs::batch::BatchHeader::parse(&fetched.bytes).unwrap().max_timestamp
 }
 

@@ -4,7 +4,8 @@
 use crate::open::state_file::edit_state;
 use crate::support::follower::{follow, id};
 use crate::support::{NO_OP, Place, append_from_leader, batch, voters, voters_batch};
-use kraftlog::{ErrorKind, Offset, OpenError, Scanned};
+use kraftlog::bare_log::{OpenError, Scanned};
+use kraftlog::{ErrorKind, Offset};
 use std::path::{Path, PathBuf};
 
 /// A closed log with voter 2 from offset 6 on, voter 3 from offset 10 on, and snapshots that end at 4 and 15. Returns the

@@ -4,8 +4,9 @@
 use crate::support::snapshots::*;
 use crate::support::traced::{Trace, traced_rt};
 use crate::support::{Place, fixtures};
+use kraftlog::bare_log::{AppendError, Replayed};
 use kraftlog::snapshot::{SnapshotWriteError, SnapshotWriter};
-use kraftlog::{AppendError, Epoch, ErrorKind, MetadataLog, NodeId, Offset, Replayed, SnapshotId};
+use kraftlog::{Epoch, ErrorKind, MetadataLog, NodeId, Offset, SnapshotId};
 use std::sync::Arc;
 
 const EIO: i32 = 5;

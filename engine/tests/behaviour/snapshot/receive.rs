@@ -6,13 +6,13 @@ use crate::support::sim_node::{
 };
 use crate::support::snapshots::checkpoint_names;
 use crate::support::{batch, chain, lead, voters};
+use kraftlog::bare_log::{
+    AppendError, FetchError, FetchOutcome, Isolation, OpenError, Replayed, TruncateError,
+};
 use kraftlog::snapshot::{
     SnapshotBytes, SnapshotFault, SnapshotReceiveError, SnapshotReceiver, SnapshotWriteError,
 };
-use kraftlog::{
-    AppendError, Epoch, EpochEnd, ErrorKind, FetchAnswer, FetchError, FetchOutcome, Isolation, LogConfig,
-    MetadataLog, NodeId, Offset, OpenError, Replayed, SnapshotId, TruncateError,
-};
+use kraftlog::{Epoch, EpochEnd, ErrorKind, FetchAnswer, LogConfig, MetadataLog, NodeId, Offset, SnapshotId};
 use kraftlog_io::sim::{Errno, Fault, Latency, Machine, SimDisk, Step};
 use kraftlog_io::{Op, OpenHow};
 use std::path::{Path, PathBuf};

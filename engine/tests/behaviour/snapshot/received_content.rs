@@ -3,10 +3,11 @@
 use crate::support::follower::{described, file, follow, id, receive};
 use crate::support::snapshots::checkpoint_names;
 use crate::support::{append_from_leader, batch, chain};
+use kraftlog::bare_log::Isolation;
 use kraftlog::codecs::batch::{BatchHeader, CRC_FROM, HEADER_BYTES};
 use kraftlog::codecs::crc;
 use kraftlog::snapshot::{Head, SnapshotEncoder, SnapshotFault, SnapshotReceiveError, SnapshotWriteError};
-use kraftlog::{Epoch, ErrorKind, Isolation, LogConfig, Offset};
+use kraftlog::{Epoch, ErrorKind, LogConfig, Offset};
 
 /// A snapshot with one batch of these records between header and footer, and where the batch begins.
 fn with_records(epoch: i32, records: &[&[u8]]) -> (Vec<u8>, usize) {

@@ -2,8 +2,9 @@
 
 use crate::support::{Place, Way, append, batch, big_batch, broker_config, chain, each_seed};
 use futures_util::FutureExt;
+use kraftlog::bare_log::{AppendError, Isolation, MetadataDir};
 use kraftlog::node::{Node, StartOptions};
-use kraftlog::{AppendError, Epoch, Isolation, LogConfig, MetadataDir, MetadataLog, Offset};
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
 use kraftlog_io::{BackendChoice, LocalExecutor, ThreadRt};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::pin;

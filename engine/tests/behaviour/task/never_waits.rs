@@ -6,8 +6,9 @@
 use crate::support::sim_node::state;
 use crate::support::snapshots::commit_and_snapshot;
 use crate::support::{Way, append_from_leader, big_batch, broker_config};
+use kraftlog::bare_log::Isolation;
 use kraftlog::node::{Node, StartOptions};
-use kraftlog::{Isolation, MetadataLog, Offset, SnapshotId};
+use kraftlog::{MetadataLog, Offset, SnapshotId};
 use kraftlog_io::LocalExecutor;
 use std::process::Command;
 use std::time::{Duration, Instant};

@@ -1,9 +1,10 @@
 //! Lines have every offset of one history, and nothing of another one.
 
 use crate::support::{Folder, Node};
+use kraftlog_core::Offset;
+use kraftlog_core::bare_log::RetentionHold;
 use kraftlog_core::codecs::metadata::RemoveTopicRecord;
 use kraftlog_core::codecs::uuid::Uuid;
-use kraftlog_core::{Offset, RetentionHold};
 use kraftlog_tests::fixtures::capture;
 use kraftlog_tests::seeds::each_seed;
 use kraftlog_tools::offline::Point;

@@ -1,15 +1,14 @@
 //! A node whose history is known, and a store in a temporary directory.
 
 use kraftlog_backup::{Backup, BackupOptions, Identities, Line, Store};
+use kraftlog_core::bare_log::{MetadataDir, RetentionHold};
 use kraftlog_core::codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_core::codecs::metadata::{FeatureLevelRecord, MetadataRecord, TopicRecord};
 use kraftlog_core::codecs::uuid::Uuid;
 use kraftlog_core::io::rt::block_on;
 use kraftlog_core::io::sim::{Latency, Machine, SimDisk};
 use kraftlog_core::io::{BackendChoice, PortableDisk};
-use kraftlog_core::{
-    Epoch, LogConfig, MetadataDir, MetadataLog, Offset, Preallocation, RetentionHold, SnapshotId,
-};
+use kraftlog_core::{Epoch, LogConfig, MetadataLog, Offset, Preallocation, SnapshotId};
 use kraftlog_tools::offline::{Point, state_at};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

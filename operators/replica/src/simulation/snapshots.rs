@@ -4,8 +4,9 @@ use super::quorum::{encoded, metadata_version};
 use super::world::{MINUTE, World, check, honest};
 use crate::error::ObserveError;
 use crate::wire::{Request, Response};
+use kraftlog_core::bare_log::RetentionHold;
 use kraftlog_core::codecs::metadata::RegisterBrokerRecord;
-use kraftlog_core::{ErrorKind, NodeId, Offset, RetentionHold};
+use kraftlog_core::{ErrorKind, NodeId, Offset};
 
 fn small_retention() -> World {
     with_small_retention(World::new(1))

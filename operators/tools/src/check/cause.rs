@@ -4,11 +4,12 @@ use crate::offline::content::RecordFault;
 use crate::offline::judge::other_records::OTHER_RECORDS;
 use kraftlog_codecs::epochs::EpochsError;
 use kraftlog_codecs::uuid::Uuid;
+use kraftlog_core::bare_log::OpenError;
 use kraftlog_core::bootstrap::{BootstrapError, KafkaLimit};
 use kraftlog_core::node::{LogDirError, NodeConfig, StartError, StartWarning};
 use kraftlog_core::settings::{Location, ProviderError};
 use kraftlog_core::snapshot::SnapshotFault;
-use kraftlog_core::{Epoch, ErrorKind, Offset, OpenError};
+use kraftlog_core::{Epoch, ErrorKind, Offset};
 use kraftlog_io::{IoError, LockError};
 use std::path::PathBuf;
 

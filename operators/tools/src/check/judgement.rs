@@ -8,9 +8,10 @@ use crate::offline::content::{Content, RecordFault};
 use crate::offline::load::Load;
 use crate::offline::replay::{Refused, replay};
 use crate::offline::{Directory, Kind, NodeReport};
+use kraftlog_core::SnapshotId;
+use kraftlog_core::bare_log::Role;
 use kraftlog_core::inspect::OpenPlan;
 use kraftlog_core::snapshot::checkpoint_path;
-use kraftlog_core::{Role, SnapshotId};
 use kraftlog_io::{Disk, IoError};
 
 pub(super) struct Judged<'a> {

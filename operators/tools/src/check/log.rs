@@ -8,11 +8,12 @@ use crate::offline::Directory;
 use crate::offline::content::Content;
 use kraftlog_codecs::names;
 use kraftlog_codecs::quorum::QuorumState;
+use kraftlog_core::bare_log::OpenError;
 use kraftlog_core::inspect::{OpenPlan, OpenRefusal, would_open};
 use kraftlog_core::internal::{check_not_vanished, epoch_at, intact_batch};
 use kraftlog_core::node::{NodeConfig, ProcessRole};
 use kraftlog_core::snapshot::SnapshotRefusal;
-use kraftlog_core::{LogConfig, NodeId, Offset, OpenError, VoterSet};
+use kraftlog_core::{LogConfig, NodeId, Offset, VoterSet};
 use kraftlog_io::{Disk, IoError, OpenHow};
 use std::path::{Path, PathBuf};
 

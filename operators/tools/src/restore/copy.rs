@@ -15,10 +15,11 @@ use crate::offline::{
 use kraftlog_codecs::meta_properties::MetaProperties;
 use kraftlog_codecs::names;
 use kraftlog_codecs::quorum::QuorumState;
+use kraftlog_core::bare_log::OpenError;
 use kraftlog_core::control::ControlError;
 use kraftlog_core::internal::intact_batch;
 use kraftlog_core::node::NodeConfig;
-use kraftlog_core::{Endpoint, Epoch, NodeId, Offset, OpenError, VoterSet};
+use kraftlog_core::{Endpoint, Epoch, NodeId, Offset, VoterSet};
 use kraftlog_io::disk::{BoxFuture, list_through_links, read_file};
 use kraftlog_io::{Disk, EntryKind, IoError, LockHolder, OpenHow};
 use std::collections::{BTreeMap, BTreeSet};

@@ -6,13 +6,11 @@ use kraftlog_codecs::batch;
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::meta_properties::MetaPropertiesError;
 use kraftlog_codecs::quoted::Quoted;
+use kraftlog_core::bare_log::{AppendError, CloseError, DirError, EpochError, OpenError, QuorumWriteError};
 use kraftlog_core::control::ControlError;
 use kraftlog_core::internal::io_kind;
 use kraftlog_core::node::{IdentityError, LogDirError};
-use kraftlog_core::{
-    AppendError, CloseError, DirError, Epoch, EpochError, ErrorKind, NodeId, Offset, OpenError,
-    QuorumWriteError,
-};
+use kraftlog_core::{Epoch, ErrorKind, NodeId, Offset};
 use kraftlog_io::{IoError, LockError, LockHolder};
 use std::collections::BTreeSet;
 use std::ops::Range;

@@ -87,5 +87,8 @@ fn a_copy_that_is_shorter_than_its_state_file_says_is_incomplete() {
 #[test]
 fn a_wrong_epoch_in_the_first_batch_is_found() {
     let error = read_changed(|bytes| bytes[15] = 1).unwrap_err();
-    assert!(matches!(error, CopyError::Log(kraftlog_core::OpenError::WrongEpoch { .. })), "{error}");
+    assert!(
+        matches!(error, CopyError::Log(kraftlog_core::bare_log::OpenError::WrongEpoch { .. })),
+        "{error}"
+    );
 }

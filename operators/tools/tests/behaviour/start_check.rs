@@ -3,7 +3,7 @@
 use super::support::sim_node::{in_lane, machine};
 use crate::restore::config_of;
 use kraftlog_codecs::properties::Properties;
-use kraftlog_core::OpenError;
+use kraftlog_core::bare_log::OpenError;
 use kraftlog_core::node::{NodeConfig, check_log};
 use kraftlog_io::sim::{Latency, Machine};
 use kraftlog_tools::check::{Cause, Effect, NotChecked, Server, StartCheck};

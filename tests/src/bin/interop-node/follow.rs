@@ -1,7 +1,8 @@
 //! Two nodes of a quorum without a network: one copies the log of the other, or was elected and wrote what nobody copied.
 
 use crate::write::{batch_of, now_ms};
-use kraftlog::{Epoch, FetchOutcome, Leader, MetadataLog, NodeId};
+use kraftlog::bare_log::FetchOutcome;
+use kraftlog::{Epoch, Leader, MetadataLog, NodeId};
 use kraftlog_codecs::metadata::ConfigRecord;
 use kraftlog_codecs::quorum::{QuorumState, VersionData, Vote};
 use kraftlog_codecs::uuid::Uuid;

@@ -39,7 +39,8 @@ mod topic;
 mod write;
 
 use args::{Command, NodeDir};
-use kraftlog::{DirError, ErrorKind, LogConfig, MetadataDir, MetadataLog, NodeId};
+use kraftlog::bare_log::{DirError, MetadataDir};
+use kraftlog::{ErrorKind, LogConfig, MetadataLog, NodeId};
 use kraftlog_io::BackendChoice;
 use std::error::Error;
 use std::io::{Read, Write};

@@ -1,6 +1,7 @@
 //! A summary of an open log. Its names are those of the driver's command `load`, which prints what Kafka's log class finds.
 
-use kraftlog::{Isolation, MetadataLog, Offset};
+use kraftlog::bare_log::Isolation;
+use kraftlog::{MetadataLog, Offset};
 use kraftlog_codecs::batch::Batches;
 use serde_json::{Value, json};
 use std::error::Error;

@@ -73,7 +73,7 @@ pub(crate) fn lead_next_epoch(
 }
 
 /// Waits until the append is durable. With a single voter it is then committed.
-pub(crate) fn commit(log: &MetadataLog, ticket: kraftlog::Ticket) -> Result<(), Box<dyn Error>> {
+pub(crate) fn commit(log: &MetadataLog, ticket: kraftlog::bare_log::Ticket) -> Result<(), Box<dyn Error>> {
     let appended = ticket.durable_blocking()?;
     log.update_high_watermark(appended.end());
     Ok(())

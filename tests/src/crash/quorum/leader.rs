@@ -7,8 +7,9 @@ use super::setup::{self, BATCH_RECORDS_MAX};
 use super::world::Acknowledged;
 use futures_util::FutureExt;
 use kraftlog::ErrorKind::{LeadershipEnded, Refused, Retry};
+use kraftlog::bare_log::Isolation;
 use kraftlog::quorum::{Commit, Leadership};
-use kraftlog::{Epoch, Isolation, Leader, Offset, ReplicaKey};
+use kraftlog::{Epoch, Leader, Offset, ReplicaKey};
 use std::rc::Rc;
 use std::time::Duration;
 

@@ -1,8 +1,9 @@
 //! What the ledger sees of a node at one moment. No node decides anything by it.
 
 use super::records::Voters;
+use kraftlog::bare_log::Validity;
 use kraftlog::quorum::Member;
-use kraftlog::{Election, Ends, EpochEnd, SnapshotId, Validity};
+use kraftlog::{Election, Ends, EpochEnd, SnapshotId};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct View {

@@ -3,8 +3,9 @@
 use crate::crash::NODE_DIR;
 use crate::crash::check::{chain, guarded};
 use crate::crash::identity::in_lane;
+use kraftlog::bare_log::MetadataDir;
 use kraftlog::node::NodeConfig;
-use kraftlog::{LogConfig, MetadataDir, MetadataLog, Offset};
+use kraftlog::{LogConfig, MetadataLog, Offset};
 use kraftlog_io::sim::{Latency, Machine, SimDisk};
 use kraftlog_io::{Disk, Rt};
 use kraftlog_tools::repair::{Kept, RepairError, RepairOptions, RepairPlan};

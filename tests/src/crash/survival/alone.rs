@@ -4,7 +4,8 @@ use super::history::Running;
 use super::records::{LogEnd, Record};
 use super::setup::{Setup, dir};
 use crate::support::chain;
-use kraftlog::{EngineError, LogConfig, MetadataLog, NodeId, Offset, Replayed, SnapshotId, internal};
+use kraftlog::bare_log::Replayed;
+use kraftlog::{EngineError, LogConfig, MetadataLog, NodeId, Offset, SnapshotId, internal};
 use kraftlog_io::sim::Machine;
 use std::collections::BTreeMap;
 

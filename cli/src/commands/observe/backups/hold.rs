@@ -1,6 +1,7 @@
 //! Keeps the records in the copy that one of the stores lacks.
 
-use kraftlog_core::{Offset, RetentionHold};
+use kraftlog_core::Offset;
+use kraftlog_core::bare_log::RetentionHold;
 use kraftlog_io::access::FILE_MODE;
 use kraftlog_io::{PortableDisk, atomic, rt};
 use std::path::{Path, PathBuf};

@@ -3,7 +3,7 @@
 use super::records::{decode, partition, record, topic};
 use crate::member::nodes::*;
 use crate::support::Place;
-use kraftlog::Isolation;
+use kraftlog::bare_log::Isolation;
 use kraftlog::codecs::features::MetadataVersion;
 use kraftlog::codecs::metadata::*;
 use kraftlog::prelude::*;
@@ -47,8 +47,7 @@ fn a_record_with_an_unknown_field_is_refused() {
             .contains("tagged field 100 of record type 2, so nothing was appended; leave that out"),
         "{error}"
     );
-    assert_eq!(error.record_index(), Some(0));
-    assert!(matches!(refusal(Err::<(), _>(error)), QuorumError::NotUnderstood { .. }));
+    assert!(matches!(refusal(Err::<(), _>(error)), QuorumError::NotUnderstood { index: Some(0), .. }));
     assert!(leadership.image().unwrap().topics().is_empty());
 
     let _ = leadership.append([decode(&topic(0))]).unwrap();

@@ -5,7 +5,7 @@ use crate::member::nodes::*;
 use crate::support::{Place, Way};
 use futures_util::FutureExt;
 use futures_util::future::{Either, select};
-use kraftlog::Isolation;
+use kraftlog::bare_log::Isolation;
 use kraftlog::codecs::batch::{Batch, Batches};
 use kraftlog::prelude::*;
 use kraftlog_io::sim::Latency;

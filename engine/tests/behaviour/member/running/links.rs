@@ -3,11 +3,12 @@
 use super::Running;
 use crate::member::nodes::*;
 use crate::support::Place;
+use kraftlog::bare_log::Isolation;
 use kraftlog::codecs::metadata::ConfigRecord;
 use kraftlog::node::NodeConfigBuilder;
 use kraftlog::prelude::*;
 use kraftlog::quorum::{QuorumError, Request};
-use kraftlog::{EpochEnd, FetchAnswer, Isolation};
+use kraftlog::{EpochEnd, FetchAnswer};
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::atomic::Ordering;

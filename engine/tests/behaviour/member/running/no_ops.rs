@@ -2,7 +2,7 @@
 
 use super::Running;
 use crate::member::nodes::*;
-use kraftlog::Isolation;
+use kraftlog::bare_log::Isolation;
 use kraftlog::codecs::metadata::NoOpRecord;
 use kraftlog::codecs::properties::Properties;
 use kraftlog::prelude::*;

@@ -13,9 +13,10 @@ use bytes::BytesMut;
 use kraftlog_codecs::batch::{BatchHeader, HEADER_BYTES};
 use kraftlog_codecs::crc::crc32c;
 use kraftlog_codecs::names::{self, Name, PartitionDir};
+use kraftlog_core::LogConfig;
+use kraftlog_core::bare_log::StateFault;
 use kraftlog_core::inspect::LogFiles;
 use kraftlog_core::internal::{STATE_FILE, small_file};
-use kraftlog_core::{LogConfig, StateFault};
 use kraftlog_io::{Disk, Entry, EntryKind, IoError, OpenHow};
 use std::path::Path;
 

@@ -6,9 +6,10 @@ use crate::offline::kind::{Kind, Remedy};
 use kraftlog_codecs::partition_metadata::PartitionMetadata;
 use kraftlog_codecs::quorum::{QuorumStateError, QuorumStateFault};
 use kraftlog_codecs::uuid::Uuid;
+use kraftlog_core::SnapshotId;
+use kraftlog_core::bare_log::{OpenError, ValidAfter};
 use kraftlog_core::internal::{STATE_FILE, VANISHED_ALONE, VANISHED_OF_NODE, with_causes};
 use kraftlog_core::snapshot::SnapshotRefusal;
-use kraftlog_core::{OpenError, SnapshotId, ValidAfter};
 use kraftlog_io::IoError;
 use std::path::Path;
 

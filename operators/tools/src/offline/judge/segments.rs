@@ -12,11 +12,12 @@ use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
 use kraftlog_codecs::batch::{Batch, BatchHeader};
 use kraftlog_codecs::names;
+use kraftlog_core::bare_log::OpenError;
 use kraftlog_core::inspect::{
     BadIndex, DAMAGED_PLACES_MAX, DamagedPlace, FoundSegment, LogExtent, LogFiles, ReadOptions,
     SegmentVisitor, SegmentsRead, Tail, read_segments,
 };
-use kraftlog_core::{Epoch, Offset, OpenError};
+use kraftlog_core::{Epoch, Offset};
 use kraftlog_io::IoError;
 use std::collections::HashSet;
 

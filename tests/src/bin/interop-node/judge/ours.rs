@@ -3,13 +3,11 @@
 use super::clock::ScriptClock;
 use super::kafka::Answer;
 use super::operation::Operation;
+use kraftlog::bare_log::{Isolation, MetadataDir, Validity};
 use kraftlog::codecs::batch::Batches;
 use kraftlog::codecs::properties::Properties;
 use kraftlog::snapshot::SnapshotBytes;
-use kraftlog::{
-    Epoch, EpochEnd, ErrorKind, Isolation, Leader, LogConfig, MetadataDir, MetadataLog, NodeId, Offset,
-    SnapshotId, Validity,
-};
+use kraftlog::{Epoch, EpochEnd, ErrorKind, Leader, LogConfig, MetadataLog, NodeId, Offset, SnapshotId};
 use kraftlog_io::rt::block_on;
 use kraftlog_io::{BackendChoice, ThreadRt};
 use serde_json::{Value, json};

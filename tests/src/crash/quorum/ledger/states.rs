@@ -4,7 +4,8 @@ use super::logs::starts_with;
 use super::{Checked, Known, Ledger, index};
 use crate::crash::quorum::records::Voters;
 use crate::crash::quorum::view::View;
-use kraftlog::{Epoch, EpochEnd, Leader, NodeId, Offset, Validity};
+use kraftlog::bare_log::Validity;
+use kraftlog::{Epoch, EpochEnd, Leader, NodeId, Offset};
 
 impl Ledger {
     /// The log of this node may start before its first snapshot: one was damaged, or a full disk may keep it from recording its start.

@@ -6,13 +6,7 @@
 //! A published snapshot never changes and is never replaced. A crash leaves `.part` files, which the next
 //! open removes, but never an incomplete file with a final name.
 
-// This folder has only the public paths. The code is in the layers, which say what runs it and what it locks.
-mod deprecated;
-
-#[allow(deprecated, reason = "for programs of earlier releases")]
-pub use deprecated::{
-    Inspected, LogExtent, SnapshotPlan, Truncation, choose, inspect_all, list, remove_left_overs, set_aside,
-};
+// This file has only the public paths. The code is in the layers, which say what runs it and what it locks.
 
 pub use crate::contents::catalog::{Catalog, checkpoint_path};
 pub use crate::files::snapshot::batches::SnapshotBatch;
