@@ -291,7 +291,7 @@ features() {
     local choice
     share_openssl
     for choice in kraftlog-codecs/{,gzip,snappy,lz4,zstd,serde} kraftlog-io/{,uring,testing,sim} kraftlog/{,uring,sim,metrics,serde} \
-        $(each_feature kraftlog-core engine) kraftlog-tools/ kraftlog-backup/ kraftlog-cli/{,observe}; do
+        $(each_feature kraftlog-core engine) kraftlog-tools/ kraftlog-backup/ kraftlog-cli/; do
         CARGO_INCREMENTAL=0 cargo check --locked --target-dir "$TARGET_DIR/features" -p "${choice%/*}" --no-default-features --features "${choice#*/}"
     done
 }

@@ -60,8 +60,7 @@
 //! its own threads. It can also append as a task of your [executor](io::LocalExecutor). A program without a
 //! runtime calls [`io::rt::block_on`].
 //!
-//! A function that takes a `&mut dyn FnMut` has no `Send` future, and its documentation names a form that has
-//! one. A function that takes a [`Disk`](io::Disk) makes the system calls of that disk in the caller's task.
+//! A function that takes a [`Disk`](io::Disk) makes the system calls of that disk in the caller's task.
 //!
 //! # Features
 //!

@@ -27,7 +27,7 @@ impl Exit {
     /// The command would be unsafe.
     pub(crate) const REFUSED: Exit = Exit(5);
     /// Nothing wrong was found, but backups could not be replayed.
-    #[cfg(feature = "backup")]
+    #[cfg(feature = "observe")]
     pub(crate) const NOT_REPLAYED: Exit = Exit(6);
 
     /// Ends the process, from any thread.

@@ -31,7 +31,6 @@ pub(crate) fn with_bar_at_hand<T>(work: impl FnOnce(&ProgressBar, &(dyn Fn(Progr
             });
         }
         Progress::Bytes(bytes) => bar.inc(bytes),
-        _ => {}
     });
 
     bar.finish_and_clear();

@@ -15,7 +15,6 @@ use kraftlog_core::node::{DirState, LogDir, OfflineDir, PlannedFile, StartPlan, 
 use kraftlog_io::{PortableDisk, rt};
 use kraftlog_tools::check::{Cause, Effect, Finding, Server, StartCheck};
 use serde::Serialize;
-use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 
 const RESULTS: &str = "\
@@ -195,10 +194,6 @@ impl Report {
             if kafka != kraftlog {
                 out.line(format_args!("  Apache Kafka {kafka}; a kraftlog node {kraftlog}"))?;
             }
-        }
-        // Scripts of earlier releases read the last line.
-        if self.server.is_none() && !std::io::stdout().is_terminal() {
-            return Ok(());
         }
         out.line(format_args!("\nNot checked: {}", self.not_checked().join("; ")))
     }

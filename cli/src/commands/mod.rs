@@ -1,6 +1,6 @@
 //! The commands, one file or folder each: its arguments, its call of a library, and its printing. None imports another.
 
-#[cfg(feature = "backup")]
+#[cfg(feature = "observe")]
 mod backup;
 mod bench;
 mod check_start;
@@ -68,7 +68,7 @@ pub(crate) enum Command {
     #[cfg(feature = "observe")]
     Observe(Box<observe::ObserveArgs>),
     /// Write a checked backup of a metadata directory to a folder, a file, or S3. Also beside a running node.
-    #[cfg(feature = "backup")]
+    #[cfg(feature = "observe")]
     Backup(backup::BackupArgs),
     /// Measure whether a disk is good enough for a controller.
     #[command(after_long_help = bench::help())]
@@ -109,7 +109,7 @@ impl Command {
             Command::Restore(args) => restore::run(args, out),
             #[cfg(feature = "observe")]
             Command::Observe(args) => observe::run(args, out),
-            #[cfg(feature = "backup")]
+            #[cfg(feature = "observe")]
             Command::Backup(args) => backup::run(args, out),
             Command::Bench(args) => bench::run(args, out),
             Command::Demo(args) => demo::run(args, out),

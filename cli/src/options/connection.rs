@@ -31,11 +31,8 @@ impl ConnectionArgs {
         let file = self.config.as_ref().or(self.command_config.as_ref());
         let settings = file.map(|path| read_settings(path)).transpose()?.unwrap_or_default();
 
-        let read = if self.config.is_some() {
-            ConnectionConfig::of_node_with
-        } else {
-            ConnectionConfig::of_client_with
-        };
+        let read =
+            if self.config.is_some() { ConnectionConfig::of_node } else { ConnectionConfig::of_client_with };
 
         let mut java = JavaProperties::from_env();
         self.jaas_config.iter().for_each(|path| java.set_jaas_file(path));

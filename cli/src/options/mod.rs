@@ -1,20 +1,20 @@
 //! The arguments that several commands have, and the files that they name.
 
-#[cfg(feature = "backup")]
+#[cfg(feature = "observe")]
 pub(crate) mod backup_target;
 pub(crate) mod config;
 #[cfg(feature = "observe")]
 pub(crate) mod connection;
-#[cfg(feature = "backup")]
+#[cfg(feature = "observe")]
 pub(crate) mod keep;
-#[cfg(feature = "backup")]
+#[cfg(feature = "observe")]
 mod permission;
 pub(crate) mod plan;
 pub(crate) mod point;
 pub(crate) mod secrets;
 pub(crate) mod selection;
 pub(crate) mod source;
-#[cfg(feature = "backup")]
+#[cfg(feature = "observe")]
 pub(crate) mod store;
 pub(crate) mod threads;
 pub(crate) mod wildcards;

@@ -154,7 +154,6 @@ fn stop_warning(stop: &RetentionStop) -> String {
                 .to_owned()
         }
         StopCause::Failed(error) => printable(&chain(error)),
-        _ => "`kraftlog verify` with this line may say why".to_owned(),
     };
     format!("old backups stay in {}: {why}", quote(&stop.line))
 }

@@ -206,7 +206,7 @@ fn place(finding: &Finding) -> String {
 }
 
 /// As [`fact`], for a finding in a backup. It adds what the reader must know before the day of a restore.
-#[cfg(feature = "backup")]
+#[cfg(feature = "observe")]
 pub(crate) fn fact_in_backup(finding: &Finding) -> String {
     let is_migrating = finding.kind == kraftlog_tools::offline::Kind::MigrationUnfinished;
     let limit = if is_migrating {

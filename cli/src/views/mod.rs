@@ -1,6 +1,6 @@
 //! What several commands print in the same way: text for people, and types for JSON.
 
-#[cfg(feature = "backup")]
+#[cfg(feature = "observe")]
 pub(crate) mod backup;
 pub(crate) mod directory_failure;
 pub(crate) mod findings;

@@ -370,7 +370,7 @@ fn only_another_node_with_the_same_end_confirms_the_log() {
     assert_eq!(report["directories"][0]["confirmedBy"], 2, "{json}");
 }
 
-#[cfg(feature = "backup")]
+#[cfg(feature = "observe")]
 #[test]
 fn the_backup_of_a_broker_confirms_nothing() {
     let place = cluster(":");

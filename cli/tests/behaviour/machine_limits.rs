@@ -70,7 +70,7 @@ fn the_umask_decides_the_modes_of_a_format_a_log_and_a_restore() {
 #[test]
 fn no_umask_opens_a_backup_to_others() {
     let place = lost_controller();
-    if !cfg!(feature = "backup") {
+    if !cfg!(feature = "observe") {
         return kraftlog_not_run::not_run!("this build has no backups");
     }
 
@@ -106,7 +106,7 @@ fn a_repair_keeps_old_modes_and_private_bytes_and_gives_a_new_file_the_umask() {
 #[test]
 fn a_limit_on_the_size_of_files_is_named_and_leaves_no_temporary_file() {
     let mut commands = vec!["restore -c F --from broker --yes", "demo --records 1000 --tasks 2", "man pages"];
-    if cfg!(feature = "backup") {
+    if cfg!(feature = "observe") {
         commands.push("backup broker --to store");
     }
 
@@ -143,7 +143,7 @@ fn a_limit_on_threads_is_an_error_of_the_machine() {
     }
 
     let mut commands = vec!["check-start -c F --for kraftlog", "demo --records 1000 --tasks 4"];
-    if cfg!(feature = "backup") {
+    if cfg!(feature = "observe") {
         commands.push("backup broker --to store");
     }
     for args in commands {
@@ -238,7 +238,7 @@ fn a_full_pipe_that_does_not_block_gets_all_output() {
     place.unpack(super::restore::BROKER, "node");
 
     let mut commands = vec![&["dump", "node"][..], &["history", "node"]];
-    if cfg!(feature = "backup") {
+    if cfg!(feature = "observe") {
         commands.push(&["backup", "node", "--to", "-"]);
     }
     for args in commands {

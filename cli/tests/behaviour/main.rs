@@ -9,7 +9,7 @@ mod support;
 mod system_calls;
 
 mod agreement;
-#[cfg(feature = "backup")]
+#[cfg(feature = "observe")]
 mod backup;
 mod bench;
 mod check_start;
@@ -23,7 +23,7 @@ mod dump_damage;
 mod dump_of_kafka;
 mod dump_options;
 mod dump_running;
-#[cfg(feature = "backup")]
+#[cfg(feature = "observe")]
 mod earlier_rescues;
 mod earlier_versions;
 mod fit;
@@ -37,12 +37,12 @@ mod kafka_storage_texts;
 mod lost_moves;
 mod machine_limits;
 mod manual;
-#[cfg(feature = "backup")]
+#[cfg(feature = "observe")]
 mod manual_commands;
 mod members;
 mod migrated;
 mod new_voter_advice;
-#[cfg(feature = "backup")]
+#[cfg(feature = "observe")]
 mod node_states;
 mod not_understood;
 #[cfg(feature = "observe")]
@@ -54,7 +54,7 @@ mod open_after_loss;
 mod other_nodes;
 mod other_records;
 mod partitions_of_kafka;
-#[cfg(all(feature = "backup", target_os = "linux"))]
+#[cfg(all(feature = "observe", target_os = "linux"))]
 mod released_output;
 mod renamed_files;
 mod repair;
@@ -69,7 +69,7 @@ mod restore_refusals;
 mod restore_rows;
 mod restore_steps;
 mod saved_reports;
-#[cfg(feature = "backup")]
+#[cfg(feature = "observe")]
 mod secrets;
 mod shell;
 mod shell_terminal;

@@ -50,7 +50,7 @@ fn every_command_takes_a_migrated_node_in_each_role_and_small_files_with_crlf() 
         if !change.starts_with("controller") {
             expect_success(&place, &["info -c c --partitions --output json"]);
         }
-        if cfg!(feature = "backup") {
+        if cfg!(feature = "observe") {
             expect_success(&place, &["backup d --to store", "verify store --deep", "diff store copy"]);
         }
         assert_eq!(place.read("d/meta.properties"), identity, "{change}");
@@ -119,7 +119,7 @@ fn an_odd_cluster_id_is_shown_in_quotes_and_gets_a_note() {
             .expect(0, &format!("node 1 of cluster \"{id}\", a voter"))
             .expect(0, "OddClusterId");
 
-        if cfg!(feature = "backup") {
+        if cfg!(feature = "observe") {
             expect_success(&place, &["backup d --to store", "verify store --deep"]);
         }
         run(&place, "restore -c c --from d --yes").expect(0, &format!("of cluster \"{id}\", in "));

@@ -121,7 +121,7 @@ fn the_advice_for_a_partition_that_exists_twice_keeps_its_records() {
     assert!(!place.read("d/orders-0/00000000000000000000.log").is_empty());
 }
 
-#[cfg(feature = "backup")]
+#[cfg(feature = "observe")]
 #[test]
 fn a_backup_is_stored_and_names_the_partition() {
     let place = prepared("cp -r d/orders-0 d/orders-1");

@@ -102,26 +102,14 @@ impl fmt::Debug for FormatPlan {
 impl FormatPlan {
     /// Reads the directories and makes the plan. `random` is for directory ids and salts.
     ///
-    /// Nothing is written. The future is not `Send`; that of [`make_send`](FormatPlan::make_send) is.
+    /// Nothing is written. The future is `Send` if the closure is.
     ///
     /// # Errors
     /// [`FormatError`], for everything that can be refused before the first write.
     pub async fn make(
         disk: &dyn Disk,
         request: &FormatRequest,
-        random: &mut dyn FnMut() -> u64,
-    ) -> Result<FormatPlan, FormatError> {
-        FormatPlan::make_send(disk, request, random).await
-    }
-
-    /// As [`make`](FormatPlan::make). The future is `Send` if `random` is.
-    ///
-    /// # Errors
-    /// Those of [`make`](FormatPlan::make).
-    pub async fn make_send(
-        disk: &dyn Disk,
-        request: &FormatRequest,
-        mut random: impl FnMut() -> u64,
+        mut random: &mut (impl FnMut() -> u64 + ?Sized),
     ) -> Result<FormatPlan, FormatError> {
         let options = Options::check(request, &mut random)?;
         let config = &request.config;

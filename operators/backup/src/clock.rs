@@ -29,7 +29,6 @@ const IDLE_RECORDS_PER_SECOND: i64 = 2;
 
 /// The time goes back between two records, or far ahead. Either a clock was wrong, or the cluster was down.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct TimeJump {
     /// It is at this offset, or between this one and the end of the next backup.
     pub offset: Offset,

@@ -86,7 +86,6 @@ pub enum BackupError {
 
 /// Why an archive cannot be unpacked. Names from the archive are escaped.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the variants")]
 pub enum ArchiveFault {
     #[error("it is encrypted, and no key was given")]

@@ -9,7 +9,6 @@ use std::ops::Range;
 
 /// The backups of one history of one cluster. A restore or a new format begins another line.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Line {
     /// Its folder in the store. Empty if the store is that folder.
     pub name: String,

@@ -15,7 +15,6 @@ pub(crate) const MANIFEST_BYTES_MAX: u64 = 64 << 10;
 /// What is known about a backup without its key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Manifest {
     pub(crate) format: u64,
     /// The name of the archive.

@@ -18,7 +18,6 @@ const SECONDS_MAX: i64 = 221_845_391_999;
 ///
 /// In one line, the greater name is the newer backup.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub struct BackupName {
     /// The epoch of its last record.
     pub epoch: Epoch,

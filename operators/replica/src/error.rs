@@ -71,7 +71,6 @@ pub enum ObserveError {
 
 /// Why the log of a quorum is not taken as the continuation of a copy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum Evidence {
     /// The copy must keep the record at this offset.
     #[error("it lacks the record that the copy has at offset {0}")]
@@ -89,7 +88,6 @@ pub enum Evidence {
 
 /// What went wrong with one controller. No variant contains a secret.
 #[derive(Debug, Clone, thiserror::Error)]
-#[non_exhaustive]
 pub enum ControllerFault {
     /// The connection could not be opened, or it broke.
     #[error(transparent)]

@@ -13,7 +13,6 @@ use std::path::Path;
 
 /// The state of an observer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-#[non_exhaustive]
 pub struct Status {
     /// The leader, from its first accepted answer until the next failure.
     pub leader: Option<Leader>,
@@ -37,7 +36,6 @@ pub struct Status {
 
 /// The progress of the transfer of a snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Transfer {
     /// What has arrived.
     pub bytes_received: u64,

@@ -24,7 +24,6 @@ pub struct PlanId(u64);
 #[error(
     "the id of a plan has {DIGITS} hexadecimal digits; take it from the command that the plan has printed"
 )]
-#[non_exhaustive]
 pub struct ParsePlanIdError;
 
 impl PlanId {

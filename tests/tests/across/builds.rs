@@ -61,7 +61,7 @@ fn the_plain_commands_give_the_whole_program_without_the_simulated_disk() {
         let programs = Vec::from_iter(plan.roots().filter(|unit| unit["target"]["kind"][0] == "bin"));
         let [program] = programs[..] else { panic!("`cargo run` needs one program: {programs:?}") };
         assert_eq!(program["target"]["name"], "kraftlog", "{command}");
-        assert!(has_feature(program, "observe") && has_feature(program, "backup"), "{command}");
+        assert!(has_feature(program, "observe"), "{command}");
         assert!(!plan.units().iter().any(|unit| has_feature(unit, "sim")), "{command}");
 
         // The program of the package `kraftlog-run` must be that of `kraftlog-cli`.

@@ -6,9 +6,7 @@
 //! - `health` and `listener` serve the metrics.
 
 mod args;
-#[cfg_attr(not(feature = "backup"), path = "no_backup_args.rs")]
 mod backup_args;
-#[cfg_attr(not(feature = "backup"), path = "no_backups.rs")]
 mod backups;
 mod changes;
 mod event;

@@ -8,7 +8,6 @@ use indicatif::HumanBytes;
 use kraftlog_tools::restore::{RestoreWarning, SETTINGS_SCRIPT};
 
 /// `address` is where other nodes reach the restored controller.
-#[deny(clippy::wildcard_enum_match_arm, reason = "each warning of the library needs its words")]
 pub(super) fn sentence(warning: &RestoreWarning, address: &str) -> String {
     match warning {
         RestoreWarning::MajorityMayStart { majority, controllers, .. } => format!(
@@ -98,8 +97,6 @@ pub(super) fn sentence(warning: &RestoreWarning, address: &str) -> String {
             "Node {id} was not a controller of this cluster. Better use the node.id and the address of {}: brokers find it there without a restart, and no old registration stays.",
             nodes("controller", controllers)
         ),
-        // Only a newer library has other warnings. The operator must see them, too.
-        _ => format!("This program has no text for a warning of its library: {warning:?}."),
     }
 }
 

@@ -38,7 +38,7 @@ pub(super) fn of_source(error: &SourceError, args: &RevertArgs) -> Failure {
             let text = "does not tell its cluster, because it has no meta.properties or not all its files can be read; run this as their owner, or name the cluster with --cluster-id";
             ("NoClusterId", text.to_owned())
         }
-        other => ("Refused", format!("cannot be used: {other}")),
+        SourceError::NoMetadataVersion { .. } => ("Refused", format!("cannot be used: {error}")),
     };
 
     Failure::new(Exit::REFUSED, name, format!("{} {text}", printable(&args.source.to_string_lossy())))
@@ -114,7 +114,10 @@ pub(super) fn of_cluster(error: &RevertError, args: &RevertArgs) -> Failure {
             );
             return Failure::new(Exit::IO, "IoError", printable(&chain(error))).with([advice]);
         }
-        _ => (Exit::REFUSED, "Refused"),
+        RevertError::Observer(_)
+        | RevertError::Unreadable
+        | RevertError::NoClusterId
+        | RevertError::TwoClusterIds => (Exit::REFUSED, "Refused"),
     };
     Failure::new(exit, name, printable(&chain(error))).with(["nothing was changed".to_owned()])
 }

@@ -282,7 +282,6 @@ impl<'a> Items<'a> {
                 let details = Details::acl(Change { before: Some(acl), after: None });
                 (Kind::Acl, format!("remove ACL: {}", values::acl(acl)), ItemDetails::Event(details))
             }
-            other => (Kind::Config, format!("{other:?}"), ItemDetails::Event(Details::None {})),
         }
     }
 

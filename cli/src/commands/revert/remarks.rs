@@ -138,7 +138,6 @@ pub(super) fn print_ending(ending: &Ending, out: &mut Output) -> Result<(), Fail
         Skipped::LimitOfOtherPolicy(topic, key) => {
             Some((&OTHER_POLICY, format!("{} of topic {}", Name(key), Name(topic))))
         }
-        _ => None,
     });
     let suspended =
         ending.topics_without_retention.iter().map(|topic| (&SUSPENDED_TOPICS, Name(topic).to_string()));

@@ -31,14 +31,14 @@ pub(crate) struct VerifyArgs {
     pub(super) live: bool,
     /// It is a finding if the newest record is older than this, for example 2h.
     #[arg(long, value_name = "AGE", value_parser = duration)]
-    #[cfg_attr(feature = "backup", arg(conflicts_with = "at"))]
+    #[cfg_attr(feature = "observe", arg(conflicts_with = "at"))]
     pub(super) max_age: Option<Duration>,
     /// A gap in a store that no node can fill, as in 600-799. It is shown, but does not count for the verdict. Can be repeated.
-    #[cfg(feature = "backup")]
+    #[cfg(feature = "observe")]
     #[arg(long, value_name = "FIRST-LAST", value_parser = gap, conflicts_with = "at")]
     pub(super) accept_gap: Vec<std::ops::Range<kraftlog_core::Offset>>,
     /// Exit with 0 for the verdict `not replayed`: to compare only hashes without a key, or if old backups are in cold storage.
-    #[cfg(feature = "backup")]
+    #[cfg(feature = "observe")]
     #[arg(long)]
     pub(super) accept_not_replayed: bool,
     #[command(flatten)]
@@ -58,7 +58,7 @@ impl VerifyArgs {
     }
 }
 
-#[cfg(feature = "backup")]
+#[cfg(feature = "observe")]
 fn gap(text: &str) -> Result<std::ops::Range<kraftlog_core::Offset>, &'static str> {
     let parse = || {
         let (first, last) = text.split_once('-')?;

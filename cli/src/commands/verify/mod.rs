@@ -1,11 +1,11 @@
 //! `verify`: prints what the libraries find in directories, archives, and stores. Nothing is written, not even a lock file.
 
 mod args;
-#[cfg_attr(not(feature = "backup"), path = "no_backup_check.rs")]
+#[cfg_attr(not(feature = "observe"), path = "no_backup_check.rs")]
 mod check;
 mod help;
 mod logs;
-#[cfg(feature = "backup")]
+#[cfg(feature = "observe")]
 mod stores;
 
 pub(crate) use args::VerifyArgs;

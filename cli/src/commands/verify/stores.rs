@@ -129,7 +129,6 @@ impl ProblemView {
                 .collect(),
             Problem::UnsoundOrigin(origin) => unsound_origin(origin),
             Problem::TooOld(age) => vec![why_too_old(age)],
-            other => vec![other.verdict().to_string()],
         };
 
         texts.into_iter().map(|text| ProblemView { verdict: problem.verdict().to_string(), text })

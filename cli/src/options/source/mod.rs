@@ -1,14 +1,14 @@
 //! The logs that a command reads: directories, archives, and stores. `kraftlog_backup::Reader` finds them, and this shows its progress,
 //! its warnings, and its errors.
 
-#[cfg(feature = "backup")]
+#[cfg(feature = "observe")]
 pub(crate) mod events;
-#[cfg(feature = "backup")]
+#[cfg(feature = "observe")]
 pub(crate) mod failure;
-#[cfg(feature = "backup")]
+#[cfg(feature = "observe")]
 pub(crate) mod lines;
 mod purpose;
-#[cfg_attr(not(feature = "backup"), path = "no_reader.rs")]
+#[cfg_attr(not(feature = "observe"), path = "no_reader.rs")]
 mod reader;
 
 pub(crate) use purpose::Purpose;

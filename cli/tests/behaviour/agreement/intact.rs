@@ -19,7 +19,7 @@ pub(super) fn check(round: &mut Round<'_>, statements: &Statements) {
         check_verdicts(round, statements);
     }
 
-    if cfg!(feature = "backup") {
+    if cfg!(feature = "observe") {
         let backup = round.json(&["backup", &round.path(NODE), "--to", STORE]);
         let stored = unpack(round, &backup);
         if round.story.is_damaged {

@@ -63,7 +63,7 @@ fn epoch_field(cluster: &Cluster, distance: i32) -> String {
 }
 
 /// The script of an abandoned restore gave a topic 1 day in the place of 30, whenever the epoch of the next restore was higher.
-#[cfg(all(feature = "observe", feature = "backup"))]
+#[cfg(feature = "observe")]
 #[test]
 fn the_script_of_an_abandoned_restore_is_refused_also_if_the_epochs_are_equal() {
     let mut cluster = restored();
@@ -145,7 +145,7 @@ fn without_kraftlog_a_copy_counts_only_while_its_own_restore_is_in_the_directory
 }
 
 /// Such a script has only its epoch, which an abandoned restore may share.
-#[cfg(all(feature = "observe", feature = "backup"))]
+#[cfg(feature = "observe")]
 #[test]
 fn a_script_of_0_1_2_without_a_proof_needs_a_plan_only_if_its_epoch_is_not_close() {
     let place = crate::earlier_versions::unpacked("44077b0-markers-restored");
@@ -204,7 +204,7 @@ fn a_confirmation_accepts_no_impossible_epoch_if_the_line_of_that_check_is_missi
 }
 
 /// The script of that release called `kafka-configs.sh` for each line, without any check, if kraftlog had no access.
-#[cfg(all(feature = "observe", feature = "backup"))]
+#[cfg(feature = "observe")]
 #[test]
 fn a_script_of_0_1_2_does_not_fall_back_after_this_program_and_the_advice_leads_on() {
     use crate::support::binary;

@@ -37,7 +37,7 @@ pub(crate) fn quorum_behind(place: &Place, advertised: &str) -> (OnlyVoter, Stri
 }
 
 /// Starts the stored quorum in `dir` on a new port. The file `F` is its configuration.
-#[cfg(feature = "backup")]
+#[cfg(feature = "observe")]
 pub(crate) fn resume(place: &Place, dir: &str) -> OnlyVoter {
     use crate::support::control_batch;
     use kraftlog_codecs::control::ControlRecord;

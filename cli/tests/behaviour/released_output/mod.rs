@@ -1,20 +1,18 @@
-//! Scripts that were written for a release keep working: each command prints what it printed then, and has the same exit status.
+//! Snapshot tests: what each command prints, and its exit status.
 //!
 //! `transcripts/NAME.txt` has commands and their output; `transcript.rs` describes its lines. `NAME.json.txt` has the output of
 //! the same commands with `--output json`. `options.txt` has the options of each command.
 //!
 //! # Renew a snapshot
 //!
-//! To add a run, write its line into `NAME.txt`, and let the released binary record it:
+//! To add a run, write its line into `NAME.txt`. After that, or after an intended change, record the output again:
 //!
 //! ```sh
-//! KRAFTLOG_BIN=/path/to/kraftlog SNAPSHOTS=overwrite cargo test --workspace --test behaviour -- released_output
+//! SNAPSHOTS=overwrite cargo test --workspace --test behaviour -- released_output
 //! ```
 //!
-//! Without `SNAPSHOTS`, this compares that binary with the files. Without `KRAFTLOG_BIN`, it records the binary of this build. Do that
-//! only for a new command, or for an intended change that breaks no script, such as a new key in JSON or a clearer message. Read the
-//! difference, and give its reason in the commit. An exit status, a key in JSON, or an option that the user docs show changes only
-//! where users gain, with its upgrade step in the changelog. A commit that only restructures code renews nothing.
+//! Read the difference, and give its reason in the commit. An option, an exit status, a key in JSON, or a line that the user docs show
+//! changes only where users gain, with its upgrade step in the changelog. With `KRAFTLOG_BIN`, the tests use another binary.
 
 mod options;
 mod redaction;

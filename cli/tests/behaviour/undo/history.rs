@@ -255,7 +255,7 @@ fn a_gap_is_named_and_has_its_net_result_and_so_is_a_later_beginning() {
     run(&place, "history d --since 100", 0, "the available history begins at offset 453, after 2026-11-30");
 }
 
-#[cfg(feature = "backup")]
+#[cfg(feature = "observe")]
 #[test]
 fn a_store_has_the_history_of_all_its_backups_and_a_damaged_one_is_a_gap() {
     let place = Place::empty();

@@ -25,7 +25,7 @@ fn send<F: Future + Send>(future: F) -> F {
 fn futures_without_a_log_are_send(disk: &dyn Disk, rt: &dyn Rt, request: &FormatRequest) {
     let (config, path) = (&request.config, request.config.metadata_dir());
     drop(send(async {
-        let plan = FormatPlan::make_send(disk, request, || rt.random()).await.unwrap();
+        let plan = FormatPlan::make(disk, request, &mut || rt.random()).await.unwrap();
         plan.execute(disk, rt, |_| {}).await.unwrap();
         kraftlog::format::format(request).await.unwrap();
     }));

@@ -9,7 +9,6 @@ use kraftlog_tools::offline::VerifyError;
 
 /// Why a [`Reader`](crate::Reader) has failed. `store` is a path or a URL.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the variants")]
 pub enum ReadError {
     #[error(transparent)]
@@ -18,16 +17,12 @@ pub enum ReadError {
     Verify(#[from] VerifyError),
     /// `unfinished` has the newest archive of each line.
     #[error("{store} has no backup; check the name of the store")]
-    #[non_exhaustive]
     NoBackup { store: String, unfinished: Vec<StoredArchive> },
     #[error("{store} has {} lines of backups, each with another history; name one of them in the place of the store", lines.len())]
-    #[non_exhaustive]
     SeveralLines { store: String, lines: Vec<LineSummary> },
     #[error("no backup in {store} has the state at this point; name another point")]
-    #[non_exhaustive]
     NoSuchPoint { store: String, lines: Vec<LineSummary> },
     #[error("no backup with this state can be read; {} lacks the records from offset {} on, and can be named in the place of the store", older.name, older.end)]
-    #[non_exhaustive]
     OnlyOlderBackup {
         older: StoredArchive,
         #[source]

@@ -54,7 +54,6 @@ pub enum ReadEvent<'a> {
 
 /// An archive in a store. A reader takes its name in the place of the store.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct StoredArchive {
     /// Its path or URL.
     pub name: String,

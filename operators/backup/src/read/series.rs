@@ -31,7 +31,6 @@ pub struct Series<'a> {
 
 /// One log of a [`Series`]. These are the arguments of [`ChangeReader::read`](kraftlog_tools::offline::ChangeReader::read).
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct SeriesPart {
     /// Its files.
     pub source: Source,

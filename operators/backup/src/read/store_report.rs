@@ -14,7 +14,6 @@ use std::ops::Range;
 
 /// The result for one store.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct StoreReport {
     /// Where it is.
     pub location: Location,
@@ -26,7 +25,6 @@ pub struct StoreReport {
 
 /// The result for one line.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct LineReport {
     /// Its files.
     pub line: Line,
@@ -46,7 +44,6 @@ pub struct LineReport {
 
 /// Something that is wrong in a line.
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum Problem {
     /// A backup or its manifest is damaged, has a newer format, or needs another key.
     Unreadable(BackupError),
@@ -76,7 +73,6 @@ pub enum Problem {
 
 /// The greater one is worse. `Display` has the words of `kraftlog verify`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum StoreVerdict {
     /// Nothing is wrong.
     Sound,

@@ -7,7 +7,6 @@ use kraftlog_core::Offset;
 
 /// A line with at least one finished backup.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LineSummary {
     /// Its path or URL. A reader takes it in the place of the store.
     pub name: String,

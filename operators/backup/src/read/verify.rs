@@ -40,7 +40,6 @@ pub struct VerifyRequest {
 
 /// What [`Reader::verify`] has found.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Verification {
     /// One for each store, unless the request has a point.
     pub stores: Vec<StoreReport>,
@@ -56,7 +55,6 @@ pub struct Verification {
 
 /// The verdict on all names. `Display` has the words of `kraftlog verify`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum OverallVerdict {
     /// A log has findings, or two logs disagree. It is never [`Verdict::Sound`]. This comes first, because a node may run on them.
     OfLogs(Verdict),

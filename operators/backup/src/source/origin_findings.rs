@@ -15,7 +15,6 @@ const BYTES_MAX: u64 = 64 << 10;
 
 /// A backup of a directory that was not sound.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct UnsoundOrigin {
     /// The path or URL of the backup.
     pub name: String,

@@ -14,7 +14,6 @@ use std::fmt;
 
 /// A line that has backups of more than one cluster. `Display` says what to do.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct MixedLine {
     /// Its path or URL.
     pub name: String,
@@ -24,7 +23,6 @@ pub struct MixedLine {
 
 /// The backups of one cluster in a [`MixedLine`].
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ClusterBackups {
     /// The path or URL of each of their files begins with this.
     pub prefix: String,

@@ -20,7 +20,6 @@ pub(super) type Sink<'a> = &'a mut dyn FnMut(&[u8]) -> Result<(), BackupError>;
 
 /// What a store has.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Listing {
     /// As [`Store::lines`](crate::Store::lines) gives them.
     pub lines: Vec<Line>,

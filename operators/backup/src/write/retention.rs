@@ -45,7 +45,6 @@ pub struct Retention {
 
 /// A line keeps backups that seem to be old.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct RetentionStop {
     /// The path or URL of the line.
     pub line: String,
@@ -55,12 +54,10 @@ pub struct RetentionStop {
 
 /// Why a retention has stopped.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub enum StopCause {
     /// They are old only if this time has really passed. They go when enough later backups have come.
     Jump(TimeJump),
     /// The first one has a time in the future, or is old by only one of the two clocks. Times are in milliseconds since 1970.
-    #[non_exhaustive]
     Clocks {
         /// The time of the first one.
         oldest_ms: i64,

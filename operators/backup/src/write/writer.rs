@@ -11,8 +11,6 @@ use crate::origin::Origin;
 use crate::progress::OnProgress;
 use crate::source::Source;
 use crate::store::{MixedLine, Store};
-use std::num::NonZeroUsize;
-use std::ops::RangeInclusive;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,7 +29,6 @@ pub struct Writer {
 
 /// A new backup, and what the retention has done.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Written {
     /// It is complete, whatever the other fields say.
     pub backup: Backup,
@@ -168,50 +165,6 @@ impl Store {
         progress: OnProgress<'_>,
     ) -> Result<Backup, BackupError> {
         self.add(source, options, &mut Inventory::default(), &mut |_, _, _| false, progress)
-    }
-
-    /// Removes the backups of this cluster that are more than `keep` older than `now` and than `newest`, which the caller has just
-    /// written. The newest intact backup of each line stays. Returns how many were removed.
-    ///
-    /// `now` is the time since 1970. A jump in the times of a line does not count for the age. A [`Writer`] also reports such a jump,
-    /// keeps a least number of backups, and makes room in a full store.
-    ///
-    /// # Errors
-    /// Those of the store. The next call continues.
-    pub fn remove_old(
-        &self,
-        newest: &Backup,
-        keep: Duration,
-        now: Duration,
-        progress: OnProgress<'_>,
-    ) -> Result<usize, BackupError> {
-        self.remove_old_within(newest, keep..=Duration::MAX, now, progress)
-    }
-
-    /// Like [`remove_old`](Store::remove_old) with the start of `ages`, but a backup that is older than the end of `ages` stays. So do
-    /// all later ones of its line, which would otherwise get a gap. This limits the harm of an age that may be a mistake.
-    ///
-    /// # Errors
-    /// Those of the store. The next call continues.
-    pub fn remove_old_within(
-        &self,
-        newest: &Backup,
-        ages: RangeInclusive<Duration>,
-        now: Duration,
-        progress: OnProgress<'_>,
-    ) -> Result<usize, BackupError> {
-        let retention = Retention { age: *ages.start(), at_least: NonZeroUsize::MIN, age_max: *ages.end() };
-        let (mut inventory, mut state) = (Inventory::default(), RemovalState::default());
-        inventory.renew(self)?;
-        self.removal(newest, retention, now, &mut state, progress).run(&mut inventory)?;
-
-        // It shares the errors of the lines that cannot be listed.
-        drop(inventory);
-        let failure = state.other_stops.into_iter().find_map(|stop| match stop.cause {
-            StopCause::Failed(error) => Arc::into_inner(error),
-            _ => None,
-        });
-        failure.map_or(Ok(state.removed), Err)
     }
 
     fn add(

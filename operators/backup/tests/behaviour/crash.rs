@@ -1,6 +1,6 @@
 //! A store in a folder, with a power cut before each step, and with each step failed. The source and the temporary files are on the real disk.
 
-use crate::support::{Node, options, store_on};
+use crate::support::{self, Node, ONE_SECOND, store_on};
 use kraftlog_backup::{Backup, BackupError, BackupName};
 use kraftlog_core::io::sim::{Errno, Fault, FileSystem, SimDisk};
 use std::sync::mpsc::channel;
@@ -18,9 +18,8 @@ fn newest(disk: &SimDisk) -> Option<BackupName> {
 }
 
 fn back_up_and_remove(disk: &SimDisk, node: &Node) -> Result<Backup, BackupError> {
-    let store = store_on(disk);
-    let backup = store.back_up(node.path(), &options(), &|_| {})?;
-    store.remove_old(&backup, Duration::from_secs(1), Duration::MAX, &|_| {}).map(|_| backup)
+    support::back_up_and_remove(store_on(disk), node.path(), ONE_SECOND, Duration::MAX)
+        .map(|written| written.backup)
 }
 
 #[test]

@@ -1,6 +1,8 @@
 //! A node whose history is known, and a store in a temporary directory.
 
-use kraftlog_backup::{Backup, BackupOptions, Identities, Line, Store};
+use kraftlog_backup::{
+    Backup, BackupError, BackupOptions, Identities, Line, Retention, Store, Writer, Written,
+};
 use kraftlog_core::bare_log::{MetadataDir, RetentionHold};
 use kraftlog_core::codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_core::codecs::metadata::{FeatureLevelRecord, MetadataRecord, TopicRecord};
@@ -11,8 +13,11 @@ use kraftlog_core::io::{BackendChoice, PortableDisk};
 use kraftlog_core::{Epoch, LogConfig, MetadataLog, Offset, Preallocation, SnapshotId};
 use kraftlog_tools::offline::{Point, state_at};
 use std::collections::BTreeSet;
+use std::num::NonZeroUsize;
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::channel;
+use std::time::Duration;
 use tempfile::TempDir;
 
 pub(crate) const SIMULATED_STORE: &str = "/backups/prod";
@@ -169,6 +174,10 @@ impl Folder {
         Folder { store: Store::on_disk(PortableDisk::new(), dir.path()), dir }
     }
 
+    pub(crate) fn open_again(&self) -> Store {
+        Store::on_disk(PortableDisk::new(), self.dir.path())
+    }
+
     pub(crate) fn path(&self, key: &str) -> PathBuf {
         self.dir.path().join(key)
     }
@@ -211,3 +220,20 @@ pub(crate) fn store_on(disk: &SimDisk) -> Store {
     machine.run_until_idle();
     Store::on_disk(of_lane.recv().unwrap(), Path::new(SIMULATED_STORE))
 }
+
+/// Backs up `dir` with a retention of this range of ages, which may leave a single backup.
+pub(crate) fn back_up_and_remove(
+    store: Store,
+    dir: &Path,
+    ages: RangeInclusive<Duration>,
+    now: Duration,
+) -> Result<Written, BackupError> {
+    let mut retention = Retention::new(*ages.start());
+    (retention.at_least, retention.age_max) = (NonZeroUsize::MIN, *ages.end());
+
+    let mut written = Writer::new(store, Some(retention)).back_up(dir, &options(), now, &|_| {})?;
+    written.removal_error.take().map_or(Ok(written), Err)
+}
+
+/// Each earlier backup is too old.
+pub(crate) const ONE_SECOND: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::MAX;

@@ -1,6 +1,8 @@
 //! A writer with a retention: wrong clocks, a full store, faults in other lines, and a second writer.
 
-use crate::support::{Folder, Node, SIMULATED_STORE, START_MS, options, store_on};
+use crate::support::{
+    Folder, Node, ONE_SECOND, SIMULATED_STORE, START_MS, back_up_and_remove, options, store_on,
+};
 use kraftlog_backup::{
     BackupError, ReadEvent, ReadOptions, Reader, Retention, StopCause, Store, Writer, Written,
 };
@@ -195,10 +197,10 @@ fn a_writer_with_an_old_log_leaves_no_manifest_without_its_archive_when_another_
     let (mut node, start) = (Node::formatted(1), SimDisk::new(FileSystem::Weak, 0));
     let old = node.copy_until(2);
     fill(&store_on(&start), &mut node, 1..=5);
-    let newest = store_on(&start).back_up(node.path(), &options(), &|_| {}).unwrap();
+    store_on(&start).back_up(node.path(), &options(), &|_| {}).unwrap();
 
     for wanted in 0.. {
-        let (disk, newest) = (start.fork(0), newest.clone());
+        let (disk, newest) = (start.fork(0), node.path().to_owned());
         let (sender, has_removed) = channel();
         let mut left = wanted;
         disk.on_step(move |disk, _| {
@@ -207,9 +209,7 @@ fn a_writer_with_an_old_log_leaves_no_manifest_without_its_archive_when_another_
                 if left < 0 {
                     let other = disk.fork(0);
                     // A hook must not block on the executor of the writer.
-                    let remove = || {
-                        store_on(&other).remove_old(&newest, Duration::from_secs(1), Duration::MAX, &|_| {})
-                    };
+                    let remove = || back_up_and_remove(store_on(&other), &newest, ONE_SECOND, Duration::MAX);
                     std::thread::scope(|scope| scope.spawn(remove).join()).unwrap().unwrap();
                     let kept = other.files();
                     let gone = disk.files().into_keys().filter(|path| !kept.contains_key(path));

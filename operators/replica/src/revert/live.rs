@@ -20,7 +20,6 @@ pub(super) const PATIENCE_MAX: Duration = Duration::from_secs(1 << 32);
 
 /// Why the present state of a cluster is not known.
 #[derive(Debug, Clone, thiserror::Error)]
-#[non_exhaustive]
 pub enum RevertError {
     /// The observer has stopped.
     #[error(transparent)]

@@ -9,7 +9,6 @@ use std::fmt;
 
 /// The result of [`Revert::apply`](super::Revert::apply).
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Outcome {
     /// The items of the plan, and then those that have become necessary since.
     pub items: Vec<(Item, Standing)>,
@@ -44,7 +43,6 @@ pub enum Standing {
 
 /// Kafka's reason. `Display` has the name of the code and the message, which may quote a value of the request.
 #[derive(Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Refusal {
     /// Kafka's error code.
     pub code: i16,

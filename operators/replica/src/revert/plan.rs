@@ -6,7 +6,6 @@ use kraftlog_core::image::{Acl, Change, ConfigResource, ConfigValue, ScramUser};
 
 /// What an alteration takes away. The default is nothing.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Risks {
     /// It removes a config or a quota that is newer.
     pub removes_config: bool,
@@ -28,7 +27,6 @@ pub struct Plan {
 
 /// One step of a plan.
 #[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
 pub struct Item {
     /// What is sent.
     pub alteration: Alteration,
@@ -50,7 +48,6 @@ pub struct Item {
 
 /// A difference that stays.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Remark {
     /// The topic with this name was deleted. Its records, its group offsets, and its id do not return.
     DeletedTopic(String),

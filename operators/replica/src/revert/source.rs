@@ -21,7 +21,6 @@ pub enum Destination<'a> {
 
 /// Why a state must not be the source of a revert.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the variants")]
 pub enum SourceError {
     #[error("the source has no state of a cluster at this point; name a later one")]
@@ -30,17 +29,14 @@ pub enum SourceError {
     #[error(
         "the source ends at offset {last}, so it may lack changes before the time; name a newer copy, or that offset"
     )]
-    #[non_exhaustive]
     EndsBeforeTime { last: Offset, time_ms: i64 },
     /// A part of a batch can be a part of one request, such as a short retention without the policy that came with it.
     #[error(
         "the offsets {} to {} are one batch, and a part of it can be a part of one request; name its last offset, or the one before it",
         batch.start, batch.end - 1
     )]
-    #[non_exhaustive]
     InsideBatch { batch: Range<Offset> },
     #[error("the source is of the cluster {cluster_id:?}; check the id, or revert to another cluster")]
-    #[non_exhaustive]
     OtherCluster { cluster_id: String },
     #[error("the source has no cluster id; name the id of its cluster")]
     NoClusterId,
@@ -52,7 +48,6 @@ pub enum SourceError {
             None => "no metadata.version, as before Kafka 3.3 and `kafka-features.sh upgrade`".to_owned(),
         }
     )]
-    #[non_exhaustive]
     NoMetadataVersion { feature: Option<String> },
 }
 

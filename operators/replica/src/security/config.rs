@@ -78,18 +78,12 @@ impl ConnectionConfig {
 
     /// Reads a `server.properties`, to connect as that node does. Its id and its directories are not used.
     ///
-    /// # Errors
-    /// The first setting that cannot be used.
-    pub fn of_node(settings: &Settings) -> Result<ConnectionConfig, SettingError> {
-        ConnectionConfig::of_node_with(settings, JavaProperties::default())
-    }
-
-    /// As [`of_node`](ConnectionConfig::of_node). If the listener has no `sasl.jaas.config` for the mechanism, it reads the section
+    /// If the listener has no `sasl.jaas.config` for the mechanism, it reads the section
     /// `KafkaServer` of the JAAS file.
     ///
     /// # Errors
     /// The first setting that cannot be used.
-    pub fn of_node_with(settings: &Settings, java: JavaProperties) -> Result<ConnectionConfig, SettingError> {
+    pub fn of_node(settings: &Settings, java: JavaProperties) -> Result<ConnectionConfig, SettingError> {
         const MAP: &str = "listener.security.protocol.map";
         let mut keys = Keys { settings, listener: None };
         let listener =

@@ -83,7 +83,7 @@ fn the_file_of_a_node_gives_the_settings_of_its_first_controller_listener() {
         controller.quorum.voters=1@a.example:9093,2@[::1]:9094\nsasl.mechanism.controller.protocol=SCRAM-SHA-512\n\
         sasl.jaas.config=M required username=other password=other;\n\
         listener.name.quorum.scram-sha-512.sasl.jaas.config=M required username=node password=hidden;";
-    let config = ConnectionConfig::of_node(&settings(text)).unwrap();
+    let config = ConnectionConfig::of_node(&settings(text), JavaProperties::default()).unwrap();
     assert_eq!(
         Vec::from_iter(config.controllers.iter().map(ToString::to_string)),
         ["a.example:9093", "[::1]:9094"]
@@ -103,7 +103,7 @@ fn a_node_without_a_login_for_its_listener_uses_the_jaas_file_and_never_the_gene
         "controller.listener.names=Q\nlistener.security.protocol.map=Q:SASL_PLAINTEXT\n\
         sasl.mechanism.controller.protocol=PLAIN\nsasl.jaas.config=M required username=other password=other;",
     );
-    let refused = ConnectionConfig::of_node(&node).unwrap_err();
+    let refused = ConnectionConfig::of_node(&node, JavaProperties::default()).unwrap_err();
     assert_eq!(refused.key(), "listener.name.q.plain.sasl.jaas.config");
 
     let section =
@@ -116,7 +116,7 @@ fn a_node_without_a_login_for_its_listener_uses_the_jaas_file_and_never_the_gene
             "-Xmx1g -Dp=expanded -Djava.security.auth.login.config={}",
             file.path().display()
         ));
-        assert_eq!(login(&ConnectionConfig::of_node_with(&node, java).unwrap()), (user, "expanded"));
+        assert_eq!(login(&ConnectionConfig::of_node(&node, java).unwrap()), (user, "expanded"));
     }
 }
 
@@ -205,7 +205,12 @@ fn of_a_node_only_the_plugins_of_its_controller_listener_and_its_mechanism_count
         "{TLS}\ncontroller.listener.names=Q\nlistener.security.protocol.map=Q:SASL_SSL\nsasl.mechanism.controller.protocol=PLAIN\n\
         listener.name.q.plain.sasl.jaas.config=M required username=me password=word;"
     );
-    let with = |key: &str| ConnectionConfig::of_node(&settings(&format!("{node}\n{key}=com.example.Own")));
+    let with = |key: &str| {
+        ConnectionConfig::of_node(
+            &settings(&format!("{node}\n{key}=com.example.Own")),
+            JavaProperties::default(),
+        )
+    };
 
     for key in ["listener.name.q.ssl.engine.factory.class", "listener.name.q.plain.sasl.login.class"] {
         assert_eq!(with(key).expect_err(key).key(), key);

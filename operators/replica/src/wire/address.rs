@@ -32,10 +32,7 @@ impl FromStr for Address {
     fn from_str(text: &str) -> Result<Address, AddressError> {
         // Kafka's tools ignore the name of a listener before the address.
         AddressParts::split(text.trim())
-            .and_then(|parts| {
-                // Release 0.1.2 accepted spaces before the host, and doubled brackets.
-                Address::new(parts.host.trim_start().trim_matches(['[', ']']), parts.port.parse().ok()?)
-            })
+            .and_then(|parts| Address::new(parts.host, parts.port.parse().ok()?))
             .ok_or_else(|| AddressError(text.to_owned()))
     }
 }
@@ -44,22 +41,5 @@ impl fmt::Display for Address {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Address { host, port } = self;
         if host.contains(':') { write!(f, "[{host}]:{port}") } else { write!(f, "{host}:{port}") }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn spaces_and_brackets_around_a_host_are_ignored() {
-        for (text, expected) in [
-            (" node-1:9093 ", "node-1:9093"),
-            ("CONTROLLER:// node-1:9093", "node-1:9093"),
-            ("CONTROLLER:// [::1]:9093", "[::1]:9093"),
-            ("[[::1]]:9093", "[::1]:9093"),
-        ] {
-            assert_eq!(text.parse::<Address>().unwrap().to_string(), expected);
-        }
     }
 }

@@ -6,10 +6,8 @@ use std::sync::Arc;
 
 /// One change of a cluster. No alteration deletes a topic.
 #[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
 pub enum Alteration {
     /// Sets or removes a config.
-    #[non_exhaustive]
     Config {
         /// Its owner.
         resource: ConfigResource,
@@ -19,7 +17,6 @@ pub enum Alteration {
         change: Change<ConfigValue>,
     },
     /// Creates a topic.
-    #[non_exhaustive]
     CreateTopic {
         /// Its name and its partitions.
         new: NewPartitions,
@@ -29,7 +26,6 @@ pub enum Alteration {
     /// Adds partitions to a topic.
     AddPartitions(NewPartitions),
     /// Sets or removes a quota.
-    #[non_exhaustive]
     Quota {
         /// Its owner.
         entity: QuotaEntity,
@@ -46,7 +42,6 @@ pub enum Alteration {
 
 /// Partitions that a topic gets.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct NewPartitions {
     /// The name of the topic.
     pub topic: String,

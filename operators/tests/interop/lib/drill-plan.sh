@@ -54,8 +54,7 @@ restore_log() { # OPTION...
         options+=("${more[@]}") chosen+=" ${more[*]}"
     done
     follow '. Restore node ' || return 1
-    # The restore of 0.1.3 prints only the steps that its plan has not printed in full.
-    if grep -q '^[0-9]*\. Save the restored log' "$desk/step.out"; then cat "$desk/step.out"; else cat "$plan" "$desk/step.out"; fi >"$desk/plan-after"
+    cp "$desk/step.out" "$desk/plan-after"
     plan=$desk/plan-after
 }
 

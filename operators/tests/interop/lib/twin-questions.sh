@@ -57,10 +57,9 @@ choose_replica() { # QUESTION: sets choice to the longest replica that was in sy
 choose_outcome() { # QUESTION: sets choice
     local partition writer='' second
     local name_pattern='transactional\.id "([^"]+)"'
-    # The second form is that of release 0.1.2.
-    local time_pattern='last record (has the time|of) ([0-9-]{10}T[0-9:.]+Z|[A-Za-z0-9: ]+ UTC [0-9]{4})'
+    local time_pattern='last record has the time ([0-9-]{10}T[0-9:.]+Z)'
     read -r partition _ <<<"$1"
-    [[ $1 =~ $time_pattern ]] && second=$(date -d "${BASH_REMATCH[2]}" +%s) || return 0
+    [[ $1 =~ $time_pattern ]] && second=$(date -d "${BASH_REMATCH[1]}" +%s) || return 0
 
     if [[ $1 =~ $name_pattern ]]; then
         writer=${BASH_REMATCH[1]}

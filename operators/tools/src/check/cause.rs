@@ -24,7 +24,6 @@ const FROM_A_COPY: &str = "get the metadata log from another node or a backup (`
 
 /// What a check has found. The message names the place and the next step, and can have several lines.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the variants")]
 pub enum Cause {
     /// The message has no value, because a value may come from a config provider.
@@ -137,14 +136,12 @@ pub enum Cause {
         likely cause: the node stopped while it created them, which loses nothing\n  \
         next step: none if they are new. If they had records, check log.dirs and the mounted disks before the start{}",
         first.escape_debug(), if *has_other_brokers { WITH_OTHER_BROKERS } else { "" })]
-    #[non_exhaustive]
     PartitionsMissingOrMoved { first: String, count: usize, has_other_brokers: bool },
     /// The same, after a restore in a cluster with other brokers.
     #[error("no log directory has {count} partition(s) that the restored log assigns to this node, such as {}; Kafka creates them empty\n  \
         likely cause: they are new, or the log lacks their deletion or their move to another broker. That broker would then lose their records\n  \
         next step: none if they are new or deleted.\n    \
         Otherwise {WITH_SURVEYS}", first.escape_debug())]
-    #[non_exhaustive]
     PartitionsMissingAfterRestore { first: String, count: usize },
     /// Replicas that have existed are missing, and can become the leaders of others. `proof` names the file that shows it.
     #[error("no log directory has {count} partition(s) that the metadata log assigns to this node, such as {} ({proof}); \
@@ -153,27 +150,23 @@ pub enum Cause {
         next step: bring that disk or directory back; check log.dirs and the mounts.\n    \
         If it is lost, and the partition has two replicas, stop the other broker, and copy its directory here.\n    \
         Otherwise {WITH_SURVEYS}", first.escape_debug())]
-    #[non_exhaustive]
     EmptyReplicaMayLead { first: String, count: usize, proof: String },
     /// As `EmptyReplicaMayLead`, on a node whose log need not be the newest one.
     #[error("no log directory has some replicas that were in sync, such as {} ({proof}); if this node becomes their leader, the other replicas remove their records\n  \
         likely cause: a disk has failed or is not mounted, or the directory of a replica was removed\n  \
         next step: bring that back, or start the node only while other brokers lead all partitions that it lacks.\n    \
         If no other broker can lead one of them, first save its directories on the other brokers", first.escape_debug())]
-    #[non_exhaustive]
     ReplicaNeedsLeader { first: String, proof: String },
     /// Replicas are missing, and other brokers will lead their partitions.
     #[error("no log directory has {count} replica(s) of this node, such as {}; Kafka fetches them from the other brokers\n  \
         likely cause: a disk was replaced, their directories were removed, or they were just assigned\n  \
         next step: none if you expect this. Otherwise check log.dirs and the mounted disks", first.escape_debug())]
-    #[non_exhaustive]
     FollowersMissing { first: String, count: usize },
     /// Partitions that have existed are missing, and have no other replica. `proof` names the file that shows it.
     #[error("no log directory has {count} partition(s) whose only replica is this node, such as {} ({proof}); Kafka would create them empty, and their offsets would begin again at 0\n  \
         likely cause: a disk has failed or is not mounted, or their directories were removed\n  \
         next step: bring that disk or directory back; check log.dirs and the mounts.\n    \
         If these records are lost for good, start Kafka once without this check", first.escape_debug())]
-    #[non_exhaustive]
     OnlyReplicaLost { first: String, count: usize, proof: String },
 }
 

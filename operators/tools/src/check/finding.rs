@@ -68,7 +68,6 @@ impl Finding {
 
 /// Something that can stop a node, and that the check has not looked at.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum NotChecked {
     /// The values of these keys.
     Settings(Vec<String>),

@@ -7,7 +7,6 @@ const CLOCK_AHEAD_MAX: Duration = Duration::from_secs(60);
 
 /// The newest record of a copy, compared with a limit for its age.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Age {
     /// The time of that record, in milliseconds since 1970. `None` if it is not known.
     pub newest_ms: Option<i64>,

@@ -19,7 +19,6 @@ use std::path::{Path, PathBuf};
 
 /// Options of [`ChangeReader::new`].
 #[derive(Debug, Clone, Copy)]
-#[non_exhaustive]
 pub struct ChangeOptions {
     /// The first record to tell: the one with this offset, or the first one from this time on. `None`: the oldest one.
     pub since: Option<Point>,
@@ -33,10 +32,8 @@ pub struct ChangeOptions {
 
 /// What a [`ChangeReader`] has found.
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum Passage<'a> {
     /// The state with which the reading begins. It comes once, before all else.
-    #[non_exhaustive]
     Begin {
         /// Its place in the log.
         state: Provenance,
@@ -44,7 +41,6 @@ pub enum Passage<'a> {
         older_records: Option<Offset>,
     },
     /// A change.
-    #[non_exhaustive]
     Change {
         /// Of its first record.
         offset: Offset,
@@ -54,7 +50,6 @@ pub enum Passage<'a> {
         event: Event<'a>,
     },
     /// The records between two states cannot be read. A part of them may be outside of `since` and `until`.
-    #[non_exhaustive]
     Gap {
         /// The place of the state before it.
         from: Provenance,

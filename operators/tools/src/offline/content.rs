@@ -14,7 +14,6 @@ use std::collections::BTreeMap;
 
 /// Why records with a correct checksum cannot be loaded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the variants")]
 pub enum RecordFault {
     #[error("it ends inside the transaction that ends at offset {end}")]
@@ -33,7 +32,6 @@ pub enum RecordFault {
     #[error(
         "this build does not understand a record ({what}), and so cannot follow the records from there on"
     )]
-    #[non_exhaustive]
     NotUnderstood {
         what: String,
         /// What does not fit after that record. It may also be damage.

@@ -18,7 +18,6 @@ use std::path::{Path, PathBuf};
 
 /// What to copy, so that the result is a sound log directory. It has no indexes, which a start builds again.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Excerpt {
     /// The end of its oldest snapshot, or zero.
     pub start: Offset,

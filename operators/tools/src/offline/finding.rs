@@ -10,7 +10,6 @@ use std::path::{Path, PathBuf};
 ///
 /// The texts contain no values of records. Names and ids in them come from files: escape them for a terminal.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Finding {
     /// What it is.
     pub kind: Kind,

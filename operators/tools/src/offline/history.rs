@@ -15,7 +15,6 @@ const RESTORE_RECORDS_MAX: i64 = 4;
 
 /// How one log is related to another one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Relation {
     /// They end with the same record.
     Equal,
@@ -42,7 +41,6 @@ impl Relation {
 
 /// The first batch that a log has of an epoch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct EpochStart {
     /// Its leader epoch.
     pub epoch: Epoch,
@@ -96,7 +94,6 @@ impl LastRestore {
 
 /// The epochs of a log.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct History {
     /// In the order of the log.
     pub starts: Vec<EpochStart>,

@@ -14,7 +14,6 @@ use std::fmt;
 
 /// The state of a directory. Of several findings, the most severe one counts, which is the greatest value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Verdict {
     /// There is no finding.
     Sound,
@@ -45,7 +44,6 @@ impl fmt::Display for Verdict {
 
 /// What helps against a finding. `Display` is the next step, and can have several lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Remedy {
     /// A repair without any option.
     Repair,
@@ -124,7 +122,6 @@ macro_rules! kinds {
     ($($(#[$doc:meta])* $kind:ident: $verdict:ident, $remedy:expr;)*) => {
         /// What was found.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-        #[non_exhaustive]
         pub enum Kind {
             $($(#[$doc])* $kind,)*
         }

@@ -41,7 +41,6 @@ impl Target {
 
 /// Where the files of a target are.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Place {
     /// The metadata directory, which has `meta.properties` and `.lock`. For a partition directory with another name, it is that directory.
     pub home: PathBuf,

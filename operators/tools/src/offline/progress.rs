@@ -2,7 +2,6 @@
 
 /// How far long work has come.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Progress {
     /// A task of about this many bytes begins.
     Begin(Task, u64),
@@ -12,7 +11,6 @@ pub enum Progress {
 
 /// A part of the work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Task {
     /// Reads files.
     Read,

@@ -13,7 +13,6 @@ use std::path::PathBuf;
 
 /// What was found in all targets.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Report {
     /// One for each target, in their order.
     pub nodes: Vec<NodeReport>,
@@ -53,7 +52,6 @@ impl Report {
 
 /// What was found in one target.
 #[derive(Debug, Clone, Default)]
-#[non_exhaustive]
 pub struct NodeReport {
     /// The metadata directory.
     pub path: PathBuf,
@@ -167,7 +165,6 @@ impl NodeReport {
 
 /// A metadata log in numbers.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LogSummary {
     /// Base offset of the first segment.
     pub start: Offset,
@@ -185,7 +182,6 @@ pub struct LogSummary {
 
 /// How two logs relate.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Comparison {
     /// Their numbers in [`Report::nodes`].
     pub nodes: [usize; 2],
@@ -201,7 +197,6 @@ pub struct Comparison {
 
 /// Whether two logs agree. Damaged batches are left out.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Agreement {
     /// They have no offset in common.
     Disjoint,

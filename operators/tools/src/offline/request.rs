@@ -24,7 +24,6 @@ pub struct VerifyOptions {
 
 /// Why there is no verdict.
 #[derive(Debug, Clone, thiserror::Error)]
-#[non_exhaustive]
 pub enum VerifyError {
     /// A node uses a directory.
     #[error(transparent)]

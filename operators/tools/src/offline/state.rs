@@ -67,7 +67,6 @@ impl State {
 
 /// Why there is no state.
 #[derive(Debug, Clone, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the variants")]
 pub enum StateError {
     #[error("{} has no segment and no snapshot; name the metadata log directory of a node", dir.display())]

@@ -4,7 +4,6 @@ use std::path::PathBuf;
 
 /// The change of one file.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Change {
     /// The file.
     pub path: PathBuf,
@@ -16,7 +15,6 @@ pub struct Change {
 
 /// What happens to a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Action {
     /// It is new.
     Create,

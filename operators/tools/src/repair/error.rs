@@ -8,7 +8,6 @@ use std::path::PathBuf;
 
 /// Only [`Interrupted`](RepairError::Interrupted) has changed a file of the node.
 #[derive(Debug, Clone, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the variants")]
 pub enum RepairError {
     #[error(transparent)]

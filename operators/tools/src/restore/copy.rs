@@ -28,7 +28,6 @@ use std::time::Duration;
 
 /// A copy of the metadata log that can be used.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct LogCopy {
     // The directory.
     /// The directory as the caller named it.

@@ -10,7 +10,6 @@ use std::path::Path;
 
 /// The result of [`FitSummary::compare_ends`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct ComparedEnds {
     /// The number of partitions that the restore has.
     pub partitions: usize,
@@ -21,7 +20,6 @@ pub struct ComparedEnds {
 /// A partition that may have lost records.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct ShortPartition {
     /// As its directories are named: `orders-3`.
     pub partition: String,

@@ -18,7 +18,6 @@ use std::path::PathBuf;
 
 /// Why a directory cannot be used as a copy of the metadata log.
 #[derive(Debug, Clone, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the variants")]
 pub enum CopyError {
     #[error("{} has no metadata log: name a directory that contains __cluster_metadata-0", path.display())]

@@ -4,7 +4,6 @@ use std::path::Path;
 
 /// The progress of a restore.
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum RestoreEvent<'a> {
     /// This many bytes of the copy are written.
     Copied {

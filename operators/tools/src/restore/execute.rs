@@ -52,7 +52,7 @@ const LEADER_SILENCE_MIN: Duration = Duration::from_millis(1500);
 impl RestorePlan {
     /// Restores. On return, the directory is complete and durable, and Kafka can start on it.
     ///
-    /// The future is not `Send`; that of [`execute_send`](RestorePlan::execute_send) is.
+    /// The future is `Send` if the closure is.
     ///
     /// # Errors
     /// [`RestoreError`]. If [`is_interrupted`](super::is_interrupted) is true then, [`finish_interrupted`](super::finish_interrupted)
@@ -66,21 +66,7 @@ impl RestorePlan {
         disk: &dyn Disk,
         rt: &Arc<dyn Rt>,
         backend: BackendReport,
-        on_event: &mut dyn FnMut(RestoreEvent<'_>),
-    ) -> Result<(), RestoreError> {
-        self.execute_send(disk, rt, backend, on_event).await
-    }
-
-    /// As [`execute`](RestorePlan::execute). The future is `Send` if `on_event` is.
-    ///
-    /// # Errors
-    /// Those of [`execute`](RestorePlan::execute).
-    pub async fn execute_send(
-        &self,
-        disk: &dyn Disk,
-        rt: &Arc<dyn Rt>,
-        backend: BackendReport,
-        mut on_event: impl FnMut(RestoreEvent<'_>),
+        mut on_event: &mut (impl FnMut(RestoreEvent<'_>) + ?Sized),
     ) -> Result<(), RestoreError> {
         if self.chosen.may_be_in_use {
             // A leader appends in this time.

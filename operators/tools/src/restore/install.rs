@@ -56,7 +56,7 @@ fn crosses_mounts(error: &IoError) -> bool {
 
 /// Finishes an interrupted restore of the metadata directory. Returns false if there is none.
 ///
-/// The future is not `Send`; that of [`finish_interrupted_send`] is.
+/// The future is `Send` if the closure is.
 ///
 /// # Errors
 /// [`RestoreError::Locked`], or errors of the disk. Call it again when the cause is removed.
@@ -64,20 +64,7 @@ pub async fn finish_interrupted(
     disk: &dyn Disk,
     rt: &dyn Rt,
     config: &NodeConfig,
-    on_event: &mut dyn FnMut(RestoreEvent<'_>),
-) -> Result<bool, RestoreError> {
-    finish_interrupted_send(disk, rt, config, on_event).await
-}
-
-/// As [`finish_interrupted`]. The future is `Send` if `on_event` is.
-///
-/// # Errors
-/// Those of [`finish_interrupted`].
-pub async fn finish_interrupted_send(
-    disk: &dyn Disk,
-    rt: &dyn Rt,
-    config: &NodeConfig,
-    mut on_event: impl FnMut(RestoreEvent<'_>),
+    mut on_event: &mut (impl FnMut(RestoreEvent<'_>) + ?Sized),
 ) -> Result<bool, RestoreError> {
     let dir = config.metadata_dir();
     if !is_interrupted(disk, dir).await? {

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 
 /// What is lost if an older copy is used.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Missing {
     /// The newer copy.
     pub newer: PathBuf,

@@ -129,7 +129,7 @@ pub use info_report::error::ReportError;
 pub use info_report::fields::{LogReport, OwnerRole, SnapshotReport, TornReport, VoteReport, VoterReport};
 pub use info_report::read::ReportFile;
 pub use inputs::RestoreInputs;
-pub use install::{finish_interrupted, finish_interrupted_send};
+pub use install::finish_interrupted;
 pub use missing::Missing;
 pub use old_files::{OldFilesRisk, discard_old_files, old_files, old_files_id, old_files_risk};
 pub use plan::RestorePlan;

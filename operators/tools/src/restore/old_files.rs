@@ -17,19 +17,15 @@ pub(super) const OLD_DIR: &str = "kraftlog.old-";
 
 /// Why the old files may be the only good copy of some records.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the variants")]
 pub enum OldFilesRisk {
     /// [`old_files_risk`] does not return this, because it shows no loss.
     #[error("no controller has led the restored log in {} yet", dir.display())]
-    #[non_exhaustive]
     NotLed { dir: PathBuf },
     #[error("the restored log in {} is damaged or missing", dir.display())]
-    #[non_exhaustive]
     Unsound { dir: PathBuf },
     /// Also if the restored log no longer shows from which copy it has come.
     #[error("{} may have records that the restored log lacks", old.display())]
-    #[non_exhaustive]
     MayHaveMoreRecords { old: PathBuf },
 }
 

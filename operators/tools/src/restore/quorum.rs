@@ -24,7 +24,6 @@ const ALL_READ_VOTERS: i16 = 21;
 
 /// Where the voters of a restored quorum come from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum QuorumKind {
     /// From the log (kraft.version 1), which needs Kafka 3.9 or later. The restored node is the only voter, and leads alone.
     Dynamic,

@@ -18,7 +18,6 @@ const RECENT_MS: i64 = 60_000;
 
 /// The result of [`RestorePlan::risks`].
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct RestoreRisks {
     /// In the order in which to show them.
     pub warnings: Vec<RestoreWarning>,

@@ -5,7 +5,6 @@ use std::fmt;
 
 /// Where the restored state comes from. All but the first need the surveys of the brokers.
 #[derive(Debug, Clone, Default)]
-#[non_exhaustive]
 pub enum RestoreSource {
     /// The chosen copy, up to its end.
     #[default]
@@ -18,7 +17,6 @@ pub enum RestoreSource {
 
 /// The first records of a cluster without a copy. The texts are those of [`FormatRequest`](kraftlog_core::format::FormatRequest).
 #[derive(Clone)]
-#[non_exhaustive]
 pub struct Rebuild {
     /// The release whose features the cluster had, for example `4.0`.
     pub release_version: String,

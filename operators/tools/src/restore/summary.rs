@@ -77,7 +77,6 @@ pub(super) struct NewestCopy {
 /// A broker with a survey.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct FittedBroker {
     /// Its node id.
     pub id: i32,

@@ -9,76 +9,55 @@ use std::path::PathBuf;
 
 /// What can make a restore worse than it must be. Show each one to the operator, also a variant that your program does not know.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "the comments of the variants describe the fields")]
 pub enum RestoreWarning {
     /// If a majority of the controllers can still be started, that loses nothing, and no restore is needed.
-    #[non_exhaustive]
     MajorityMayStart { majority: usize, controllers: usize },
     /// The newest record is less than a minute old, or from the future. A controller may still lead.
     RecentRecord,
     /// Too few brokers are left for `min.insync.replicas` of these partitions.
-    #[non_exhaustive]
     BelowMinIsr { partitions: Vec<String> },
     /// A follower has records that retention has probably removed from the leader. Its join needs room to copy them.
-    #[non_exhaustive]
     ExpiredRecords { partitions: Vec<String> },
     /// No ACL is left for these topics, so everybody may get access.
-    #[non_exhaustive]
     OpenTopics { open: OpenTopics },
     /// Nothing ends these transactions. No plan has this warning, because a fit refuses that.
-    #[non_exhaustive]
     EndlessTransactions { transactions: Vec<FittedTransaction> },
     /// These partitions had more records at the last restore.
-    #[non_exhaustive]
     ShorterThanBefore { partitions: Vec<String> },
     /// An older release has made the survey of these partitions, so their open transactions are not known.
-    #[non_exhaustive]
     UnseenTransactions { partitions: Vec<String> },
     /// The settings in the surveys need more brokers than have a survey. The others may have newer records.
-    #[non_exhaustive]
     TooFewSurveys { expected: usize, surveyed: Vec<i32> },
     /// Clients have used a feature that the restored cluster lacks.
-    #[non_exhaustive]
     MissingFeature { feature: String },
     /// A broker that starts without its join can empty these partitions, so each join copies them. `broker` copies the most `bytes`.
-    #[non_exhaustive]
     UnguardedWithCopies { partitions: Vec<String>, broker: i32, bytes: u64 },
     /// A broker that starts without its join can empty these partitions, and the request skips their copies.
-    #[non_exhaustive]
     UnguardedWithoutCopies { partitions: Vec<String> },
     /// This build does not understand a part of the copy, and keeps its bytes. There is one warning for each kind of finding.
-    #[non_exhaustive]
     NotUnderstood { finding: Box<Finding> },
     /// See [`RestorePlan::later_changes_unknown_from`](super::RestorePlan::later_changes_unknown_from). `unread` has the names of the
     /// logs that may have other records from there on than those that were read. It is empty if the record at `offset` cannot be replayed.
-    #[non_exhaustive]
     LaterChangesUnknown { offset: Offset, unread: Vec<String> },
     /// The log `name` has records from `from` up to `end`, where the chosen copy has those of a later epoch. An election leaves that, but
     /// so does a controller that has lost committed records. `is_here` is false if `name` is a report.
-    #[non_exhaustive]
     ReplacedRecords { name: String, from: Offset, end: Offset, is_here: bool },
     /// The log in `dir` continues the chosen copy up to `end`, but [`missing`](super::RestorePlan::missing) describes another log.
-    #[non_exhaustive]
     UnlistedContinuation { dir: PathBuf, end: Offset },
     /// The logs of these brokers may be newer. A start after the restore cuts such a log.
-    #[non_exhaustive]
     BrokersNotCompared { brokers: BTreeSet<i32> },
     /// The logs of these controllers may be newer.
-    #[non_exhaustive]
     ControllersNotCompared { controllers: BTreeSet<i32> },
     /// Not all records could be replayed, so it is not certain that a controller starts on them.
     NotReplayed,
     /// The controller listener has no host name, so other nodes will use the name of this machine.
     HostGuessed,
     /// The restored node was not one of the `controllers` of this cluster.
-    #[non_exhaustive]
     NewController { id: i32, controllers: BTreeSet<i32> },
     /// The operator has chosen outcomes that differ from what the coordinators have last recorded.
-    #[non_exhaustive]
     ChoiceAgainstCoordinator { transactions: Vec<FittedTransaction> },
     /// The point is inside the batch with these offsets. That state can have only a part of a request.
-    #[non_exhaustive]
     PointInsideBatch { batch: Range<Offset> },
 }
 

@@ -28,31 +28,19 @@ use kraftlog_io::Disk;
 impl RestorePlan {
     /// Decides. `random` is for the new directory id. Nothing is written.
     ///
-    /// The future is not `Send`; that of [`make_send`](RestorePlan::make_send) is.
+    /// The future is `Send` if the closure is.
     ///
     /// # Errors
     /// [`RestoreError`], for everything that can be refused before the first write.
     pub async fn make(
         disk: &dyn Disk,
         request: &RestoreRequest,
-        random: &mut dyn FnMut() -> u64,
-    ) -> Result<RestorePlan, RestoreError> {
-        RestorePlan::make_send(disk, request, random).await
-    }
-
-    /// As [`make`](RestorePlan::make). The future is `Send` if `random` is.
-    ///
-    /// # Errors
-    /// Those of [`make`](RestorePlan::make).
-    pub async fn make_send(
-        disk: &dyn Disk,
-        request: &RestoreRequest,
-        random: impl FnMut() -> u64,
+        random: &mut (impl FnMut() -> u64 + ?Sized),
     ) -> Result<RestorePlan, RestoreError> {
         RestorePlan::make_with_progress(disk, request, random, &|_| {}).await
     }
 
-    /// As [`make_send`](RestorePlan::make_send). `progress` follows the new survey of a node that is a broker, too, which can take minutes.
+    /// As [`make`](RestorePlan::make). `progress` follows the new survey of a node that is a broker, too, which can take minutes.
     ///
     /// # Errors
     /// Those of [`make`](RestorePlan::make).

@@ -10,7 +10,7 @@ use kraftlog_io::sim::{Errno, Fault, FileSystem, Latency, Machine, SimDisk};
 use kraftlog_io::{Disk, Rt};
 use kraftlog_tools::restore::{
     CopyPosition, LogCopy, RestoreError, RestorePlan, RestoreRequest, discard_old_files, finish_interrupted,
-    finish_interrupted_send, is_interrupted, old_files,
+    is_interrupted, old_files,
 };
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -378,10 +378,10 @@ fn a_whole_restore_is_a_task_that_can_move_between_threads() {
     let disk = disk_of(&machine);
     let task: Client = Box::pin(async move {
         let dir = Path::new(DIR);
-        assert!(!finish_interrupted_send(&*disk, &*rt, &config(), |_| {}).await.unwrap());
+        assert!(!finish_interrupted(&*disk, &*rt, &config(), &mut |_| {}).await.unwrap());
         let request = RestoreRequest::find(&*disk, config(), &["/copy".into()], "here".into()).await.unwrap();
-        let plan = RestorePlan::make_send(&*disk, &request, || rt.random()).await.unwrap();
-        plan.execute_send(&*disk, &rt, backend, |_| {}).await.unwrap();
+        let plan = RestorePlan::make(&*disk, &request, &mut || rt.random()).await.unwrap();
+        plan.execute(&*disk, &rt, backend, &mut |_| {}).await.unwrap();
         assert_eq!(LogCopy::read(&*disk, dir).await.unwrap().last_epoch, plan.epoch());
         assert_eq!(discard_old_files(&*disk, dir).await.unwrap().len(), 1);
     });

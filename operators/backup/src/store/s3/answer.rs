@@ -4,6 +4,7 @@
 //! message that may be a secret is hidden.
 
 use super::xml;
+use quick_xml::escape::unescape;
 use std::fmt;
 
 const STATUS: &str = "non-2xx status code: ";
@@ -42,7 +43,7 @@ impl Answer {
                 && !secrets.are_in(code)
         };
         let code = xml::element(body, "Code").filter(is_code).unwrap_or_default().to_owned();
-        let message = xml::unescape(xml::element(body, "Message").unwrap_or_default());
+        let message = unescape(xml::element(body, "Message").unwrap_or_default()).unwrap_or_default();
 
         Answer { status, code, message: secrets.printable(&message) }
     }

@@ -11,6 +11,7 @@ use object_store::client::{
 };
 use object_store::path::Path;
 use object_store::{ClientConfigKey, ClientOptions};
+use quick_xml::escape::unescape;
 use std::io;
 use std::sync::OnceLock;
 
@@ -112,7 +113,7 @@ fn without_foreign_keys(page: &str) -> String {
         let key = xml::element(entry, "Contents").and_then(|content| xml::element(content, "Key"));
 
         kept.push_str(before);
-        if key.is_none_or(|key| may_be_ours(&xml::unescape(key))) {
+        if key.is_none_or(|key| unescape(key).is_ok_and(|key| may_be_ours(&key))) {
             kept.push_str(entry);
         }
     }

@@ -45,7 +45,6 @@ pub struct Survey {
 /// One log directory.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct SurveyedDir {
     /// As in the configuration.
     pub path: String,
@@ -64,7 +63,6 @@ pub struct SurveyedDir {
 /// One directory of a partition.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Replica {
     /// The name of the directory, such as `orders-3` or `orders-3.<32 digits>-stray`.
     pub name: Arc<str>,
@@ -111,7 +109,6 @@ pub struct Replica {
 /// (seed 0) of its base offset, leader epoch, and CRC, each in 8 bytes, big-endian.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct ReplicaSum {
     /// Its log start, or where another replica of the partition begins or ends. It is at most the end of this replica.
     pub offset: i64,
@@ -124,7 +121,6 @@ pub struct ReplicaSum {
 /// A survey reads the batches for `crc`, `crc_before`, and `is_first` only for the last four epochs that have records.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct ReplicaEpoch {
     /// The leader epoch.
     pub epoch: i32,
@@ -140,7 +136,6 @@ pub struct ReplicaEpoch {
 
 /// Why a text is not a survey that can be used.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the variants")]
 pub enum SurveyError {
     #[error("it is not the output of `kraftlog info -c FILE --partitions --output json`: {text}")]

@@ -10,7 +10,6 @@ const SEGMENT_BYTES_DEFAULT: i32 = 100 << 20;
 /// The settings of a broker that are not in the metadata. None is a secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct BrokerSettings {
     /// True if the node is a controller, too.
     pub is_controller: bool,
@@ -34,7 +33,6 @@ pub struct BrokerSettings {
 /// What a node does with a request for a resource without any ACL.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub enum Authorization {
     /// It has no authorizer, and ACLs mean nothing.
     Off,
@@ -62,7 +60,6 @@ impl Authorization {
 /// How a broker creates one of Kafka's own topics.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct InternalTopic {
     /// The number of partitions.
     pub partitions: i32,

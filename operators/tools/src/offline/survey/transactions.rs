@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 /// The transactions of one replica.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-#[non_exhaustive]
 pub struct ReplicaTransactions {
     /// Those that have records in it and no marker, in the order of their first offsets.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -27,7 +26,6 @@ pub struct ReplicaTransactions {
 /// A transaction without a marker.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct OpenTransaction {
     /// Its producer.
     pub producer_id: i64,
@@ -45,7 +43,6 @@ pub struct OpenTransaction {
 /// A transaction as its coordinator has recorded it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct CoordinatedTransaction {
     /// Its producer.
     pub producer_id: i64,
@@ -74,7 +71,6 @@ pub struct CoordinatedTransaction {
 /// The last record of a `transactional.id`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct CoordinatedProducer {
     /// Its producer.
     pub producer_id: i64,
@@ -88,7 +84,6 @@ pub struct CoordinatedProducer {
 
 /// The states of Kafka's transaction coordinator, with the names that `kafka-transactions.sh` prints.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum TransactionState {
     /// The producer has started, and has not begun a transaction since.
     #[default]

@@ -63,7 +63,6 @@ pub struct BrokerJoin {
 
 /// How far a [`BrokerJoin`] has come.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum JoinState {
     /// Nothing was changed yet.
     Needed,

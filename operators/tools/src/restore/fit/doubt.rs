@@ -9,7 +9,6 @@ use kraftlog_codecs::uuid::Uuid;
 /// The disks or the surveys leave doubts. There is at least one.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("the metadata cannot be made to fit the disks of the brokers: {}", doubts.iter().take(3).map(Doubt::to_string).collect::<Vec<_>>().join("; "))]
-#[non_exhaustive]
 pub struct FitError {
     /// All that were found. Those about brokers come alone, because they can be the cause of others. If one of
     /// several topics with a name is set aside, the open transactions of that one are among them.
@@ -18,7 +17,6 @@ pub struct FitError {
 
 /// One reason to refuse. `partitions` are those that the copy expects there.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the variants")]
 pub enum Doubt {
     #[error("no broker has a survey")]
@@ -84,39 +82,32 @@ pub enum Doubt {
         facts.producer.as_ref().map_or_else(String::new, |one| format!(" (transactional.id {:?})", one.transactional_id)),
         transaction.first_offset
     )]
-    #[non_exhaustive]
     OpenTransaction { partition: String, transaction: OpenTransaction, facts: Box<TransactionFacts> },
     #[error(
         "the coordinator has {} the open transaction of producer {producer_id} in {partition}, and you have chosen the opposite; remove that option, or add the partitions that it is meant for",
         if *decided == TransactionOutcome::Commit { "committed" } else { "aborted" }
     )]
-    #[non_exhaustive]
     OtherOutcome { partition: String, producer_id: i64, decided: TransactionOutcome },
     #[error(
         "the topic {topic:?} was deleted, and no survey has a directory of it; copy its saved directories back, and survey those brokers again"
     )]
-    #[non_exhaustive]
     DeletedWithoutReplicas { topic: String },
     #[error("the copy has the topic {topic:?}, so it cannot be left out; delete it when the cluster runs")]
-    #[non_exhaustive]
     LeftOutButKnown { topic: String },
     #[error(
         "you have chosen a commit for producer {producer_id} in {partition}, but the producer has not ended that transaction, and may still abort it; remove that option. The coordinator then ends the transaction when the cluster runs"
     )]
-    #[non_exhaustive]
     NotEnded { partition: String, producer_id: i64 },
     #[error(
         "your choice for producer {}{} ends no open transaction; remove that option, or correct it: a partition has a name such as orders-0",
         choice.producer_id,
         choice.partition.as_ref().map_or_else(String::new, |name| format!(" in {name:?}"))
     )]
-    #[non_exhaustive]
     UnusedChoice { choice: TransactionChoice },
 }
 
 /// One of several topics with one name.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct TopicSide {
     /// Its id.
     pub id: Uuid,
@@ -136,7 +127,6 @@ pub struct TopicSide {
 
 /// One of several replicas that contradict each other.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ReplicaSide {
     /// Its broker.
     pub broker: i32,

@@ -11,7 +11,6 @@ use std::sync::Arc;
 
 /// Everything that [`fit`](super::fit) needs.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct FitInput<'a> {
     /// The state of the copy.
     pub image: &'a Image,
@@ -57,7 +56,6 @@ pub(crate) struct LastFit {
 
 /// A topic just before its deletion.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct DeletedTopic {
     /// Its name.
     pub name: String,
@@ -73,7 +71,6 @@ pub struct DeletedTopic {
 
 /// What only the operator can decide. Each [`Doubt`](super::Doubt) says which of these it needs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct FitChoices {
     /// Brokers whose disks are gone.
     pub lost_brokers: BTreeSet<i32>,
@@ -102,7 +99,6 @@ pub struct FitChoices {
 
 /// Which of several topics gets their name. A name stays in doubt unless exactly one of them is of this kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-#[non_exhaustive]
 pub enum TopicPreference {
     /// The one that all its brokers have set aside.
     SetAside,
@@ -112,7 +108,6 @@ pub enum TopicPreference {
 
 /// How the open transactions of a producer end.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-#[non_exhaustive]
 pub struct TransactionChoice {
     /// The producer.
     pub producer_id: i64,
@@ -188,7 +183,6 @@ impl DeletedTopic {
 
 /// One replica, or all of a broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ReplicaChoice {
     /// The broker.
     pub broker: i32,

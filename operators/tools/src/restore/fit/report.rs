@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 /// The result of a fit for people. Partitions are named as their directories are: `orders-3`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct FitReport {
     /// The brokers with a survey.
     pub brokers: Vec<i32>,
@@ -77,7 +76,6 @@ pub struct FitReport {
 /// A transaction that is open in the leader of a partition.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct FittedTransaction {
     /// Its partition.
     pub partition: String,
@@ -96,7 +94,6 @@ pub struct FittedTransaction {
 /// What the coordinator of an open transaction has last recorded. It may be about a later transaction of the producer.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct TransactionFacts {
     /// `None` if no survey has the producer.
     pub producer: Option<CoordinatedProducer>,
@@ -107,7 +104,6 @@ pub struct TransactionFacts {
 /// See [`TransactionFacts`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct LastTransaction {
     /// When it began, in milliseconds.
     pub start_ms: i64,
@@ -120,7 +116,6 @@ pub struct LastTransaction {
 /// See [`FittedTransaction`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub enum EndedBy {
     /// The join adds the marker that its coordinator has decided.
     Decision,
@@ -135,7 +130,6 @@ pub enum EndedBy {
 /// Topics without any ACL, in a cluster with `allow.everyone.if.no.acl.found=true`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct OpenTopics {
     /// Those that had ACLs in a later state, and those whose last state is not known.
     pub topics: Vec<String>,
@@ -146,7 +140,6 @@ pub struct OpenTopics {
 /// One topic after the restore.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct FittedTopic {
     /// The name.
     pub name: String,
@@ -188,7 +181,6 @@ impl FittedTopic {
 /// A directory of which the cluster uses nothing, or not the end.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct KeptReplica {
     /// Its broker.
     pub broker: i32,

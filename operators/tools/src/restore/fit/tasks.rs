@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// What happens to one directory. Those without a task stay as they are.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct BrokerTask {
     /// The place of its log directory in the survey.
     pub directory: usize,
@@ -25,7 +24,6 @@ pub struct BrokerTask {
 /// The end of a transaction that a replica has open.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct AddedMarker {
     /// The producer.
     pub producer_id: i64,
@@ -42,7 +40,6 @@ pub struct AddedMarker {
 /// See [`BrokerTask`].
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
-#[non_exhaustive]
 pub enum ReplicaAction {
     /// The broker must not use it, and would remove it or its records. It is moved to where Kafka does not look.
     MoveAway,

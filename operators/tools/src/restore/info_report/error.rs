@@ -10,7 +10,6 @@ pub(super) const BYTES_MAX: u64 = 1 << 30;
 
 /// Why a file is no report. The text follows the name of the file.
 #[derive(Debug, Clone, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the variants")]
 pub enum ReportError {
     /// It does not exist, or cannot be reached.

@@ -15,7 +15,6 @@ use std::path::{Path, PathBuf};
 /// One copy of the metadata log. Most fields are those of [`LogCopy`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct LogReport {
     /// The directory, as an absolute path.
     pub path: String,
@@ -73,7 +72,6 @@ pub struct LogReport {
 /// A [`CopyRole`], or an observer, which no record of the cluster names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-#[non_exhaustive]
 pub enum OwnerRole {
     /// A controller, which may have been a voter.
     Controller,
@@ -90,7 +88,6 @@ pub enum OwnerRole {
 /// A snapshot in a [`LogReport`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct SnapshotReport {
     /// The offset after its last record.
     pub end_offset: i64,
@@ -103,7 +100,6 @@ pub struct SnapshotReport {
 /// A vote in a [`LogReport`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct VoteReport {
     /// The newest epoch that the node knows.
     pub epoch: i32,
@@ -116,7 +112,6 @@ pub struct VoteReport {
 /// A voter in a [`LogReport`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct VoterReport {
     /// Its node id.
     pub id: i32,
@@ -129,7 +124,6 @@ pub struct VoterReport {
 /// A [`TornEnd`](crate::restore::TornEnd) in a [`LogReport`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct TornReport {
     /// The segment.
     pub path: String,

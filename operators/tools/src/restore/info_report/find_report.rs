@@ -18,18 +18,6 @@ const KEYS: [&str; 3] = ["logDirectories", "metadataLog", "survey"];
 const SIGN: &str = "\"logDirectories\"";
 const ESCAPE: char = '\x1b';
 
-/// Texts that a file has in the place of a report, and what they mean.
-const CAUSES: [(&str, &str); 8] = [
-    ("Found log director", "it is the output for people, so --output json was missing"),
-    ("Found problem", "it is the output for people, so --output json was missing"),
-    ("{\"error\":", "it has an error message, so the command has failed"),
-    ("error: ", "it has an error message, so the command has failed"),
-    ("not found", "it has a message of a shell, which has probably not found kraftlog"),
-    ("Permission denied", "it has a message about a missing permission, so the command has not run"),
-    ("ssh: ", "it has a message of ssh, which has probably not connected"),
-    ("note: ", "it has only notes, so standard error was saved in the place of standard output"),
-];
-
 /// Returns the JSON object of the only report in a file.
 pub(super) fn report_in(file: &[u8]) -> Result<Cow<'_, str>, ReportError> {
     let saved = SavedText::decode(file);
@@ -121,16 +109,8 @@ fn likely_cause(text: &[u8], error: Option<&serde_json::Error>) -> &'static str 
     match error {
         Some(error) if error.is_eof() => "its JSON has no end, so the file was cut",
         Some(_) => "its JSON is broken: the file was cut or edited, or a terminal has split its long line",
-        None => match CAUSES.iter().find(|(sign, _)| contains(text, sign)) {
-            Some((_, cause)) => cause,
-            None if next_object(text, 0).is_some() => "it has the JSON of another command",
-            None => "it has no JSON object with keys",
-        },
+        None => "it has other output, so the command has failed, or --output json was missing",
     }
-}
-
-fn contains(text: &[u8], part: &str) -> bool {
-    text.windows(part.len()).any(|window| window == part.as_bytes())
 }
 
 fn refusal(cause: &str) -> ReportError {

@@ -13,7 +13,6 @@ use std::path::{Path, PathBuf};
 
 /// What one file has: the report of a metadata log, a survey, or both.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct ReportFile {
     /// The file.
     pub path: PathBuf,

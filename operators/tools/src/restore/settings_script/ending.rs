@@ -12,7 +12,6 @@ const RETENTION_MS: &str = "retention.ms";
 
 /// The end of a suspension.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Ending {
     /// The present state with the settings of the script.
     pub wanted: Image,
@@ -25,7 +24,6 @@ pub struct Ending {
 
 /// A part of a script that is not applied.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Skipped {
     /// The cluster has no topic with this name.
     MissingTopic(String),

@@ -15,7 +15,6 @@ pub(super) const LINES_END: &str = "END_OF_TOPICS";
 
 /// What a script says.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct SettingsScript {
     /// The cluster that was restored. A script of 0.1.1 does not tell it.
     pub cluster_id: Option<String>,
@@ -32,7 +31,6 @@ pub struct SettingsScript {
 
 /// Why a script cannot be used. No message quotes a line, because the file may be another one, with secrets.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the variants")]
 pub enum ScriptError {
     #[error("it is not the script of a restore; name {SETTINGS_SCRIPT}, or a copy of it in UTF-8")]
@@ -43,17 +41,14 @@ pub enum ScriptError {
     #[error(
         "line {line} {fault}; a line is such as: --topic NAME --add-config KEY=VALUE,KEY=[A,B] --delete-config KEY,KEY"
     )]
-    #[non_exhaustive]
     BadLine { line: usize, fault: &'static str },
     #[error("it does not tell its cluster; name the id of that cluster")]
     NoClusterId,
     #[error("it is of the cluster {cluster_id:?}; check the id")]
-    #[non_exhaustive]
     OtherCluster { cluster_id: String },
     #[error(
         "it was written by the restore with epoch {epoch}, but the cluster, which is in epoch {cluster_epoch}, comes from another one; use the script beside the log of the cluster's last restore"
     )]
-    #[non_exhaustive]
     OtherRestore { epoch: i32, cluster_epoch: i32 },
     #[error("its settings do not fit into the log; make the names and the values shorter")]
     TooLarge,
