@@ -10,6 +10,7 @@ use kraftlog::snapshot::{SnapshotFile, fold_file};
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, SnapshotId};
 use kraftlog_codecs::batch::{Batch, Batches};
 use kraftlog_codecs::metadata::MetadataRecord;
+use kraftlog_io::rt::block_on;
 use kraftlog_io::{BackendChoice, ThreadRt, atomic};
 use std::borrow::Borrow;
 use std::num::NonZeroUsize;
@@ -86,7 +87,7 @@ impl Subject {
     pub fn lead(path: &Path, choice: BackendChoice, config: LogConfig) -> Subject {
         let mut subject = Subject::open_with(path, choice, config);
         subject.epoch = Epoch(subject.epoch.0 + 1);
-        must(subject.log.initialize_leader_epoch_blocking(subject.epoch), path);
+        must(block_on(subject.log.initialize_leader_epoch(subject.epoch)), path);
         subject
     }
 
@@ -97,7 +98,7 @@ impl Subject {
 
     /// Opens the log in the directory `path`, to read it.
     pub fn open_with(path: &Path, choice: BackendChoice, config: LogConfig) -> Subject {
-        let dir = must(MetadataDir::open_blocking(path, choice), path);
+        let dir = must(block_on(MetadataDir::open(path, choice)), path);
         let (log, _report) = must(MetadataLog::open_blocking(dir, config), path);
         Subject { path: path.to_path_buf(), epoch: log.last_epoch(), log }
     }
@@ -106,7 +107,7 @@ impl Subject {
     pub fn read_all(&self) -> u64 {
         let (mut next, mut bytes) = (self.log.start_offset(), 0);
         while next < self.log.end_offset() {
-            let read = must(self.log.read_blocking(next, Isolation::Uncommitted, READ_BYTES), &self.path);
+            let read = must(block_on(self.log.read(next, Isolation::Uncommitted, READ_BYTES)), &self.path);
             let mut rest = &read.bytes[..];
             while !rest.is_empty() {
                 rest = &rest[must(Batch::check(rest), &self.path).header().size()..];
@@ -125,7 +126,7 @@ impl Subject {
         std::thread::spawn(move || {
             let mut bytes = 0;
             while kraftlog_io::rt::block_on(watch.wait_for(|ends| ends.end > next)).is_some() {
-                let Ok(read) = log.read_blocking(next, Isolation::Uncommitted, 1 << 20) else { break };
+                let Ok(read) = block_on(log.read(next, Isolation::Uncommitted, 1 << 20)) else { break };
                 assert!(read.next > next, "{}: nothing to read at {next}", path.display());
                 next = read.next;
                 bytes += read.bytes.len();
@@ -203,9 +204,9 @@ impl Subject {
     /// Reads a snapshot as a stream, with a lane that reads ahead, and decodes every record. Returns the
     /// number of records.
     pub fn load_ahead(&self, checkpoint: &Checkpoint) -> u64 {
-        let mut reader = must(self.log.open_snapshot_blocking(checkpoint.id), &checkpoint.path);
+        let mut reader = must(block_on(self.log.open_snapshot(checkpoint.id)), &checkpoint.path);
         let mut fold = Fold::default();
-        while let Some(batch) = must(reader.next_batch_blocking(), &checkpoint.path) {
+        while let Some(batch) = must(block_on(reader.next_batch()), &checkpoint.path) {
             if !batch.is_control() {
                 fold.batch(&must(Batch::parse(batch.bytes()), &checkpoint.path), &checkpoint.path);
             }

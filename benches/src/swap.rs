@@ -9,6 +9,7 @@ use kraftlog::Offset;
 use kraftlog::node::{LearnedClusterId, Node, NodeConfig, StartOptions};
 use kraftlog_codecs::names::META_PROPERTIES;
 use kraftlog_io::BackendChoice;
+use kraftlog_io::rt::block_on;
 use std::path::Path;
 
 /// The numbers of directories that are measured, with their names.
@@ -36,7 +37,7 @@ pub fn start_broker(base: &Path, dirs: usize, choice: BackendChoice) -> (Spent, 
 
     let mut options = StartOptions::default();
     options.backend = choice;
-    clock::once(|| must(Node::start_with_blocking(config, options), base))
+    clock::once(|| must(block_on(Node::start_with(config, options)), base))
 }
 
 /// One swap by a node, in the empty directory `base`.

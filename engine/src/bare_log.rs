@@ -11,12 +11,12 @@
 //! | [open without a quorum](MetadataLog::open_alone), [free](MetadataLog::free_before) | [`LogConfig::for_own_records`](crate::LogConfig::for_own_records) | [`EngineError`](crate::EngineError) |
 //! | [vote](MetadataLog::vote) | [`VoteOutcome`], [`QuorumStateFile`] | [`QuorumWriteError`] |
 //! | [lead](MetadataLog::become_leader) | [`FetchAnswer`], [`Validity`] | [`LeadError`], [`EpochError`], [`LeaderChangeError`] |
-//! | [append](MetadataLog#which-append) | [`Ticket`], [`Appended`], [`Permit`] | [`AppendError`] |
+//! | [append](MetadataLog#which-append) | [`Ticket`], [`Appended`] | [`AppendError`] |
 //! | [follow](MetadataLog#follow) | [`Leader`], [`EpochEnd`], [`FetchOutcome`], [`FollowerAppend`] | [`FetchError`], [`TruncateError`] |
 //! | [read](MetadataLog::read) | [`Isolation`], [`Fetched`] | [`ReadError`] |
 //! | [replay](MetadataLog::replay) | [`Replay`], [`Replayed`], [`ReplayBatch`] | [`ReplayError`], [`ReplayConflict`] |
 //! | [wait for a change](MetadataLog::watch) | [`Watch`], [`Ends`](crate::Ends) | [`WaitError`] |
-//! | [remove old records](MetadataLog::clean) | [`RetentionHold`] | [`DeleteError`], [`CleaningFailure`] |
+//! | [remove old records](MetadataLog::clean) | [`RetentionHold`] | [`DeleteError`] |
 //! | [close](MetadataLog::close) | [`CloseReport`] | [`CloseError`] |
 //!
 //! After a failed sync, each write fails with [`Fenced`] as its cause. The types for snapshots are in
@@ -28,7 +28,6 @@
 
 pub use crate::contents::observed::Watch;
 pub use crate::files::dir::{DirError, MetadataDir};
-pub use crate::log::append::Permit;
 pub use crate::log::append_as_follower::FollowerAppend;
 pub use crate::log::fetch::{FetchAnswer, FetchError, FetchOutcome};
 #[doc(alias("WAL", "write-ahead log", "journal"))]
@@ -45,7 +44,7 @@ pub use crate::values::hold::RetentionHold;
 pub use crate::values::ids::Leader;
 pub use crate::values::outcome::append::{AppendError, Appended};
 pub use crate::values::outcome::close::{CloseError, CloseReport, WaitError};
-pub use crate::values::outcome::delete::{CleaningFailure, DeleteError};
+pub use crate::values::outcome::delete::DeleteError;
 pub use crate::values::outcome::epoch::{EpochError, LeadError, LeaderChangeError};
 pub use crate::values::outcome::open_error::{Evidence, OpenError, ValidAfter};
 pub use crate::values::outcome::open_report::{

@@ -33,7 +33,7 @@ fn with_few_handles(operation: impl Fn(&MetadataLog) -> Result<(), ErrorKind>) {
         // Every append needs a new segment.
         let mut config = LogConfig::default();
         config.segment_bytes_max = 100;
-        let opened = MetadataDir::open_blocking(dir.path(), choice).unwrap();
+        let opened = block_on(MetadataDir::open(dir.path(), choice)).unwrap();
         let (log, _) = MetadataLog::open_blocking(opened, config).unwrap();
         operation(&log).unwrap();
         let mut refused = 0;
@@ -84,7 +84,7 @@ fn a_truncation_can_be_tried_again() {
         while log.end_offset() < Offset(3) {
             append(log).map_err(|error| error.kind())?;
         }
-        log.truncate_to_blocking(Offset(1)).map(drop).map_err(|error| error.kind())
+        block_on(log.truncate_to(Offset(1))).map(drop).map_err(|error| error.kind())
     });
 }
 
@@ -101,7 +101,7 @@ fn a_start_and_an_open_need_few_handles_although_their_work_runs_together() {
     let start = || {
         let (mut options, mut config) = (StartOptions::default(), LogConfig::default());
         (options.backend, config.segment_bytes_max) = (BackendChoice::Uring, 100);
-        let node = Node::start_with_blocking(broker(&dirs), options).unwrap();
+        let node = block_on(Node::start_with(broker(&dirs), options)).unwrap();
         assert!(node.offline_dirs().is_empty(), "{:?}", node.offline_dirs());
         MetadataLog::open_blocking(node.metadata_dir().clone(), config).unwrap().0
     };
@@ -135,14 +135,14 @@ fn small_reads_of_many_logs_keep_few_handles_and_give_them_back_for_an_append() 
     setrlimit(Resource::Nofile, Rlimit { current: Some(256), ..limits }).unwrap();
     let all_handles = || Vec::from_iter(std::iter::from_fn(|| File::open("/dev/null").ok()));
     let read = |log: &MetadataLog, from| {
-        log.read_blocking(Offset(from), kraftlog::bare_log::Isolation::Uncommitted, 1)
+        block_on(log.read(Offset(from), kraftlog::bare_log::Isolation::Uncommitted, 1))
     };
 
     let dirs = [(); LOGS].map(|()| tempfile::tempdir().unwrap());
     let logs = dirs.each_ref().map(|dir| {
         let mut config = LogConfig::default();
         (config.segment_bytes_max, config.tail_cache_bytes_max) = (100, 0);
-        let dir = MetadataDir::open_blocking(dir.path(), BackendChoice::Portable).unwrap();
+        let dir = block_on(MetadataDir::open(dir.path(), BackendChoice::Portable)).unwrap();
         let (log, _) = MetadataLog::open_blocking(dir, config).unwrap();
         (0..=SEGMENTS).for_each(|_| append(&log).unwrap());
         log
@@ -179,7 +179,7 @@ fn no_removed_segment_is_open_when_free_before_returns() {
 
     for offset in (0..40).map(Offset) {
         log.append_records_and_wait(log.last_epoch(), ["record"]).unwrap();
-        log.read_blocking(offset, kraftlog::bare_log::Isolation::Uncommitted, 1).unwrap();
+        block_on(log.read(offset, kraftlog::bare_log::Isolation::Uncommitted, 1)).unwrap();
     }
     block_on(log.free_before(Offset(39))).unwrap();
 
@@ -198,7 +198,7 @@ fn a_start_with_any_number_of_handles_is_complete_or_can_be_tried_again() {
     let start = |backend| {
         let mut options = StartOptions::default();
         options.backend = backend;
-        Node::start_with_blocking(broker(&dirs), options).map(|node| node.offline_dirs().len())
+        block_on(Node::start_with(broker(&dirs), options)).map(|node| node.offline_dirs().len())
     };
     start(BackendChoice::Portable).unwrap();
 

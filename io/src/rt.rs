@@ -38,30 +38,18 @@ pub trait Rt: Send + Sync {
     /// If no thread is available. `lane` was not called in this case.
     fn spawn_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()>;
 
-    /// As [`spawn_lane`](Rt::spawn_lane), but other threads may use the disk of the lane and its files too. This disk never
-    /// uses io_uring. For one that does, see [`spawn_busy_lane`](Rt::spawn_busy_lane).
-    ///
-    /// The default calls [`spawn_lane`](Rt::spawn_lane), whose disk must then work on every thread. A runtime that wraps another one
-    /// must forward this.
-    ///
-    /// # Errors
-    /// Those of [`spawn_lane`](Rt::spawn_lane).
-    fn spawn_shared_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
-        self.spawn_lane(name, dir, lane)
-    }
-
     /// As [`spawn_lane`](Rt::spawn_lane), for a lane that makes many calls, one after the other. With io_uring, it gets a ring on its
     /// own thread, which makes each call faster. Other threads may use its disk and its files too; they do not wait for that ring.
     ///
     /// If the lane drops a write or another change that has begun, later ones may overtake it.
     ///
-    /// The default calls [`spawn_shared_lane`](Rt::spawn_shared_lane). A runtime that wraps another one must forward this, or the
+    /// The default calls [`spawn_lane`](Rt::spawn_lane), whose disk must then work on every thread. A runtime that wraps another one must forward this, or the
     /// log does not use io_uring.
     ///
     /// # Errors
     /// Those of [`spawn_lane`](Rt::spawn_lane).
     fn spawn_busy_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
-        self.spawn_shared_lane(name, dir, lane)
+        self.spawn_lane(name, dir, lane)
     }
 
     /// Runs the rest of the calling lane as a [task of the caller](crate::task), if this runtime was

@@ -122,10 +122,6 @@ impl Rt for ThreadRt {
         start_thread(name, dir, move || executor::block_on(guarded(lane, route)))
     }
 
-    fn spawn_shared_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
-        start_thread(name, dir, move || executor::block_on(guarded(lane, Route::Plain)))
-    }
-
     fn spawn_busy_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
         let route @ Route::Ring(_) = self.route.clone() else { return self.spawn_lane(name, dir, lane) };
         start_thread(name, dir, move || match uring::own() {

@@ -97,7 +97,7 @@ fn an_observer_reads_everything_only_if_an_earlier_version_has_recorded_damage()
         let dir = fixtures::capture(&format!("earlier-versions/{name}")).unpack();
         let mut config = LogConfig::default();
         config.role = Role::Observer;
-        let locked = MetadataDir::open_blocking(dir.dir(), BackendChoice::Portable).expect("it is free");
+        let locked = block_on(MetadataDir::open(dir.dir(), BackendChoice::Portable)).expect("it is free");
         let (log, report) = MetadataLog::open_blocking(locked, config).expect("the log opens");
         assert_eq!(report.scanned, scanned, "{name}: {report}");
         check_log(&log, &acknowledged(name));
@@ -237,7 +237,7 @@ fn start(dir: &Path, backend: BackendChoice) -> Node {
     let config = NodeConfig::from_properties(&properties).expect("a valid configuration");
     let mut options = StartOptions::default();
     options.backend = backend;
-    Node::start_with_blocking(config, options).expect("the node starts")
+    block_on(Node::start_with(config, options)).expect("the node starts")
 }
 
 fn identity(node: &Node, dir: &Path) -> String {
@@ -247,7 +247,7 @@ fn identity(node: &Node, dir: &Path) -> String {
 }
 
 fn vote(log: &MetadataLog) -> String {
-    let state = log.quorum_state().read_blocking().expect("the file is valid").expect("the file exists");
+    let state = block_on(log.quorum_state().read()).expect("the file is valid").expect("the file exists");
     match (state.leader_id, state.voted) {
         (None, Some(voted)) => format!("{} {} {}", state.leader_epoch, voted.id, voted.directory_id),
         (leader, _) => format!("{} led by {leader:?}", state.leader_epoch),
@@ -259,7 +259,7 @@ fn check_log(log: &MetadataLog, expected: &Acknowledged) {
     let mut found = Records::new();
     // A read at each offset uses each entry of the indexes.
     for offset in expected.start..expected.end {
-        let fetched = log.read_blocking(Offset(offset), Isolation::Uncommitted, 1).expect("a batch");
+        let fetched = block_on(log.read(Offset(offset), Isolation::Uncommitted, 1)).expect("a batch");
         found.insert(offset, records(&fetched.bytes).remove(&offset).expect("the batch has the offset"));
     }
     for (offset, record) in &expected.records {
@@ -278,10 +278,10 @@ fn check_snapshots(log: &MetadataLog, expected: &Acknowledged) {
         log.snapshots().iter().map(|(id, _)| *id).filter(|id| *id != SnapshotId::ZERO).collect();
     assert_eq!(ids, expected.snapshots.iter().map(|(id, _)| *id).collect::<Vec<_>>());
     for &(id, count) in &expected.snapshots {
-        let mut reader = log.open_snapshot_blocking(id).expect("the snapshot opens");
+        let mut reader = block_on(log.open_snapshot(id)).expect("the snapshot opens");
         check_voters(reader.head().voters.as_ref(), id.end_offset.0, expected);
         let mut values = Vec::new();
-        while let Some(batch) = reader.next_batch_blocking().expect("a valid batch") {
+        while let Some(batch) = block_on(reader.next_batch()).expect("a valid batch") {
             if !batch.is_control() {
                 values.extend(records(batch.bytes()).into_values().map(|(_, value)| value));
             }

@@ -14,6 +14,7 @@ mod support;
 
 use kraftlog::bare_log::{AppendError, CloseError, EpochError, Isolation, OpenError, QuorumWriteError};
 use kraftlog::codecs::quorum::{QuorumState, VersionData};
+use kraftlog::io::rt::block_on;
 use kraftlog::io::{IoError, IoErrorKind};
 use kraftlog::snapshot::SnapshotWriteError;
 use kraftlog::{Epoch, ErrorKind, MetadataLog, SnapshotId};
@@ -109,7 +110,7 @@ impl Filling {
         self.acknowledged.check_open(&log, &self.context);
         // Votes are written in epochs below it: one in a newer epoch would end the leadership.
         self.epoch = Epoch(log.last_epoch().0.max(self.epoch.0) + 1_000_000);
-        let begun = log.initialize_leader_epoch_blocking(self.epoch);
+        let begun = block_on(log.initialize_leader_epoch(self.epoch));
         begun.unwrap_or_else(|error| panic!("{}; {}", chain(&error), self.context));
         log
     }
@@ -142,7 +143,7 @@ impl Filling {
         let leader_epoch = self.vote + 1;
         let vote =
             QuorumState { leader_id: Some(7), leader_epoch, voted: None, version_data: VersionData::V1 };
-        match log.quorum_state().write_blocking(&vote) {
+        match block_on(log.quorum_state().write(&vote)) {
             Ok(()) => {
                 self.vote = leader_epoch;
                 self.outcome(&format!("vote {leader_epoch}"));
@@ -154,7 +155,7 @@ impl Filling {
                     _ => None,
                 };
                 self.is_full(error.kind(), io, &error);
-                let read = log.quorum_state().read_blocking().expect("the vote can be read");
+                let read = block_on(log.quorum_state().read()).expect("the vote can be read");
                 let read = read.map_or(0, |vote| vote.leader_epoch);
                 assert_eq!(read, self.vote, "the old vote counts; {}", self.context);
                 false
@@ -206,7 +207,7 @@ impl Filling {
         assert!(!self.checkpoint(log, 1), "a checkpoint of 20 KB fits a full disk; {}", self.context);
         assert!(!self.vote(log), "a vote fits a full disk; {}", self.context);
         let next = Epoch(self.epoch.0 + 1);
-        let error = log.initialize_leader_epoch_blocking(next).expect_err("an epoch fits a full disk");
+        let error = block_on(log.initialize_leader_epoch(next)).expect_err("an epoch fits a full disk");
         let io = match &error {
             EpochError::Io(io) => Some(io),
             _ => None,
@@ -215,7 +216,7 @@ impl Filling {
         // Readers are not concerned, and nothing refused is in the way.
         assert_eq!(log.end_offset(), log.durable_end(), "{}", self.context);
         self.acknowledged.check_open(log, &self.context);
-        let read = log.read_blocking(log.start_offset(), Isolation::Uncommitted, 1 << 20);
+        let read = block_on(log.read(log.start_offset(), Isolation::Uncommitted, 1 << 20));
         assert!(!read.expect("it can be read").bytes.is_empty());
     }
 
@@ -225,7 +226,7 @@ impl Filling {
         assert!(self.vote(log), "a vote after space was made; {}", self.context);
         assert!(self.checkpoint(log, 1), "a checkpoint after space was made; {}", self.context);
         self.epoch = Epoch(self.epoch.0 + 1);
-        let begun = log.initialize_leader_epoch_blocking(self.epoch);
+        let begun = block_on(log.initialize_leader_epoch(self.epoch));
         begun.unwrap_or_else(|error| panic!("{}; {}", chain(&error), self.context));
         assert!(self.append(log, 1), "an append in a new epoch; {}", self.context);
     }

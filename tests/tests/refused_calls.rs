@@ -41,9 +41,9 @@ fn refuse(call: i64, rules: Vec<SeccompRule>, errno: Errno) {
 
 fn open() -> (tempfile::TempDir, MetadataLog) {
     let temporary = tempfile::tempdir().unwrap();
-    let dir = MetadataDir::open_blocking(temporary.path(), BackendChoice::Portable).unwrap();
+    let dir = block_on(MetadataDir::open(temporary.path(), BackendChoice::Portable)).unwrap();
     let (log, _) = MetadataLog::open_blocking(dir, LogConfig::default()).unwrap();
-    log.initialize_leader_epoch_blocking(Epoch(1)).unwrap();
+    block_on(log.initialize_leader_epoch(Epoch(1))).unwrap();
     (temporary, log)
 }
 

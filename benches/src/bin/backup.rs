@@ -12,6 +12,7 @@ use kraftlog_benches::process::run_timed;
 use kraftlog_benches::subject::Subject;
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::metadata::{MetadataRecord, NoOpRecord};
+use kraftlog_io::rt::block_on;
 use kraftlog_io::{BackendChoice, rt};
 use std::path::Path;
 
@@ -75,10 +76,10 @@ fn large(program: &str, base: &Path) -> [Figure; 2] {
 fn idle(program: &str, base: &Path) -> String {
     let path = base.join("idle");
     node(base, "idle", 1000).close();
-    let opened = must(MetadataDir::open_blocking(&path, BackendChoice::Portable), &path);
+    let opened = must(block_on(MetadataDir::open(&path, BackendChoice::Portable)), &path);
     let (log, _) = must(MetadataLog::open_blocking(opened, LogConfig::default()), &path);
     let (epoch, mut random) = (Epoch(log.last_epoch().0 + 1), fastrand::Rng::with_seed(1));
-    must(log.initialize_leader_epoch_blocking(epoch), &path);
+    must(block_on(log.initialize_leader_epoch(epoch)), &path);
     for hour in 0..24_i64 {
         let mut append = |tick: i64| {
             must(
@@ -117,7 +118,7 @@ fn node(base: &Path, name: &str, partitions: i32) -> Subject {
     subject.append_durably(no_op(TIMESTAMP - 30 * 86_400_000));
     subject.append_durably(no_op(TIMESTAMP));
     let id = subject.write_checkpoint_of(cluster::mixed(partitions)).id;
-    must(subject.log().delete_before_blocking(id), base);
+    must(block_on(subject.log().delete_before(id)), base);
     subject
 }
 

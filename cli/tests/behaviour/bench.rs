@@ -4,6 +4,7 @@ use super::support::{DYNAMIC, Place, Running, ending_signals, left_overs};
 use kraftlog_core::bare_log::MetadataDir;
 use kraftlog_core::{LogConfig, MetadataLog};
 use kraftlog_io::BackendChoice;
+use kraftlog_io::rt::block_on;
 use rustix::process::Signal;
 #[cfg(target_os = "linux")]
 use {super::support::kraftlog, std::path::Path, std::process::Command, std::time::Duration};
@@ -72,7 +73,7 @@ fn the_files_of_a_killed_run_disturb_no_node_and_the_next_run_removes_them() {
     bench.ended_by();
     assert_eq!(left_overs(&partition), files);
     assert_eq!(seen(), before);
-    let dir = MetadataDir::open_blocking(&place.path("d1"), BackendChoice::Portable).unwrap();
+    let dir = block_on(MetadataDir::open(&place.path("d1"), BackendChoice::Portable)).unwrap();
     let (log, _) = MetadataLog::open_blocking(dir, LogConfig::default()).unwrap();
     log.close_blocking().unwrap();
     place.run(&["bench", "d1", "--seconds", "1"]);

@@ -8,6 +8,7 @@ use kraftlog_codecs::crc::crc32c;
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_core::bare_log::{Isolation, MetadataDir, Role};
 use kraftlog_core::io::BackendChoice;
+use kraftlog_core::io::rt::block_on;
 use kraftlog_core::{LogConfig, MetadataLog, Offset};
 use kraftlog_tests::fixtures;
 use kraftlog_tools::restore::LogReport;
@@ -68,7 +69,7 @@ fn an_observers_copy_and_its_earlier_state_are_whole_and_can_be_restored() {
 
         let mut config = LogConfig::default();
         config.role = Role::Observer;
-        let locked = MetadataDir::open_blocking(&place.path(dir), BackendChoice::Portable).unwrap();
+        let locked = block_on(MetadataDir::open(&place.path(dir), BackendChoice::Portable)).unwrap();
         let (log, report) = MetadataLog::open_blocking(locked, config).unwrap();
         assert!(report.torn_tail.is_none() && report.state_fault.is_none(), "{report}");
         assert_eq!(log.end_offset(), Offset(end));
@@ -184,14 +185,14 @@ fn each_append_in_a_shared_batch_is_at_its_acknowledged_offsets_on_each_voter() 
     succeeds(&place, &["verify", "d1", "d2", "d3", "--deep"]);
 
     for dir in ["d1", "d2", "d3"] {
-        let locked = MetadataDir::open_blocking(&place.path(dir), BackendChoice::Portable).unwrap();
+        let locked = block_on(MetadataDir::open(&place.path(dir), BackendChoice::Portable)).unwrap();
         let (log, report) = MetadataLog::open_blocking(locked, LogConfig::default()).unwrap();
         assert!(report.is_quiet(), "{report}");
 
         let mut inside_a_batch = 0;
         for (end, names) in &appends {
             let first = end - names.len() as i64;
-            let read = log.read_blocking(Offset(first), Isolation::Uncommitted, 1).unwrap();
+            let read = block_on(log.read(Offset(first), Isolation::Uncommitted, 1)).unwrap();
             let topics = topics_by_offset(&read.bytes);
 
             let found = Vec::from_iter(topics.range(first..*end).map(|(_, name)| name.as_str()));

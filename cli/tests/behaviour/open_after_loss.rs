@@ -4,6 +4,7 @@ use super::support::{DYNAMIC, Place};
 use kraftlog_core::bare_log::{Evidence, MetadataDir, OpenError};
 use kraftlog_core::{LogConfig, MetadataLog, Offset, OpenReport};
 use kraftlog_io::BackendChoice;
+use kraftlog_io::rt::block_on;
 
 /// The log of node 3 in `d1` ended at offset 1199, and has lost its last batch. `copy` has all records.
 fn cut_voter() -> Place {
@@ -17,7 +18,7 @@ fn cut_voter() -> Place {
 }
 
 fn open(place: &Place) -> Result<OpenReport, OpenError> {
-    let dir = MetadataDir::open_blocking(&place.path("d1"), BackendChoice::Portable).unwrap();
+    let dir = block_on(MetadataDir::open(&place.path("d1"), BackendChoice::Portable)).unwrap();
     let (log, report) = MetadataLog::open_blocking(dir, LogConfig::default())?;
     log.close_blocking().unwrap();
     Ok(report)

@@ -4,6 +4,7 @@ use super::check_start_table::prepared;
 use super::support::Place;
 use super::verify::{names, node_tree, unchanged_json};
 use kraftlog_core::bare_log::MetadataDir;
+use kraftlog_core::io::rt::block_on;
 use kraftlog_core::io::{BackendChoice, rt};
 use kraftlog_core::{LogConfig, MetadataLog};
 use std::os::unix::fs::MetadataExt;
@@ -41,7 +42,7 @@ fn the_printed_commands_repair_undo_and_discard() {
 fn an_undo_is_refused_after_a_node_has_run() {
     let repaired = "three_runs; damage $MIDDLE 600; repair --from copy";
     let place = prepared(repaired);
-    let dir = MetadataDir::open_blocking(&place.path("d"), BackendChoice::Portable).unwrap();
+    let dir = block_on(MetadataDir::open(&place.path("d"), BackendChoice::Portable)).unwrap();
     rt::block_on(async {
         MetadataLog::open(dir, LogConfig::default()).await.unwrap().0.close().await.unwrap()
     });

@@ -4,6 +4,7 @@ use super::support::{DIR_A, DIR_B, ID, OTHER_ID, Place, STATIC, TWO_DIRS, case_b
 use super::verify::{names, unchanged_json};
 use kraftlog_codecs::control::{ControlRecord, Endpoint, Voter, Voters};
 use kraftlog_core::bare_log::MetadataDir;
+use kraftlog_core::io::rt::block_on;
 use kraftlog_core::io::{BackendChoice, rt};
 use kraftlog_core::{LogConfig, MetadataLog};
 use serde_json::Value;
@@ -61,7 +62,7 @@ fn expect_no_repair(place: &Place) {
 }
 
 fn open_and_close(place: &Place) {
-    let dir = MetadataDir::open_blocking(&place.path("d1"), BackendChoice::Portable).unwrap();
+    let dir = block_on(MetadataDir::open(&place.path("d1"), BackendChoice::Portable)).unwrap();
     rt::block_on(async {
         MetadataLog::open(dir, LogConfig::default()).await.unwrap().0.close().await.unwrap()
     });

@@ -13,7 +13,6 @@ use super::file::{CheckedFile, FileKind};
 use super::summary::{Summary, Tally};
 use super::writes::value;
 use crate::files::dir::MetadataDir;
-use crate::sync::blocking::block_on;
 use crate::sync::on_lane::on_lane;
 use crate::values::target::target;
 use kraftlog_codecs::features::{METADATA_VERSION, MetadataVersion};
@@ -115,17 +114,6 @@ impl Bootstrap {
             Box::pin(async move { Bootstrap::read(&*disk, &path).await })
         });
         found.await?.ok_or(BootstrapError::LaneGone)?
-    }
-
-    /// Like [`find`](Bootstrap::find), but blocks this thread.
-    ///
-    /// # Errors
-    /// See [`find`](Bootstrap::find).
-    ///
-    /// # Panics
-    /// Inside an async context, if the runtime can detect it.
-    pub fn find_blocking(dir: &MetadataDir) -> Result<Bootstrap, BootstrapError> {
-        block_on(&**dir.rt(), Bootstrap::find(dir))
     }
 
     pub(crate) async fn read(disk: &dyn Disk, metadata_dir: &Path) -> Result<Bootstrap, BootstrapError> {

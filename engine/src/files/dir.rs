@@ -152,14 +152,6 @@ impl MetadataDir {
         Ok(MetadataDir::new(&path, rt, backend, held, lock))
     }
 
-    /// As [`open`](MetadataDir::open), blocking this thread.
-    ///
-    /// # Errors
-    /// Those of [`open`](MetadataDir::open).
-    pub fn open_blocking(path: &Path, choice: BackendChoice) -> Result<MetadataDir, DirError> {
-        kraftlog_io::rt::block_on(MetadataDir::open(path, choice))
-    }
-
     /// As [`open`](MetadataDir::open), for a directory that this program has locked already: with [`DirLock::acquire`], or with its
     /// own `fcntl`, which it declares with [`DirLock::assume_held`]. The lock is dropped when the directory is free again.
     ///

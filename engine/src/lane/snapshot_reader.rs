@@ -16,7 +16,6 @@ use crate::files::snapshot::batches::{BATCHES_AHEAD, Batches, Next, SnapshotBatc
 use crate::files::snapshot::complete::SnapshotSummary;
 use crate::lane::shared::snapshots::FileId;
 use crate::lane::shared::state::Shared;
-use crate::sync::blocking::block_on;
 use crate::sync::channel::{Dropped, Receiver, Sender, channel};
 use crate::sync::ending::Ending;
 use crate::values::ids::SnapshotId;
@@ -47,7 +46,6 @@ pub struct SnapshotReader {
     first: Option<SnapshotBatch>,
     stream: Stream,
     shared: Weak<Shared>,
-    rt: Arc<dyn Rt>,
 }
 
 impl SnapshotReader {
@@ -68,9 +66,8 @@ impl SnapshotReader {
         file: FileId,
         len: u64,
     ) -> Result<SnapshotReader, SnapshotError> {
-        let (rt, dir) = (Arc::clone(&shared.rt), &shared.part_dir);
         let (sender, items) = channel(BATCHES_AHEAD);
-        let path = checkpoint_path(dir, id);
+        let path = checkpoint_path(&shared.part_dir, id);
         let lane_path = path.clone();
         shared.spawn_reader(async move |disk| lane(&*disk, lane_path, len, sender).await)?;
         let mut stream = Stream { items, ending: Arc::clone(&shared.ending), ended: None };
@@ -82,16 +79,7 @@ impl SnapshotReader {
             .map_err(|cause| SnapshotFault::BadBatch { position: 0, cause })
             .and_then(|batch| SnapshotHead::read(&batch, len, Quorums::Known))
             .map_err(invalid)?;
-        Ok(SnapshotReader {
-            id,
-            file,
-            len,
-            head,
-            first: Some(first),
-            stream,
-            shared: Arc::downgrade(shared),
-            rt,
-        })
+        Ok(SnapshotReader { id, file, len, head, first: Some(first), stream, shared: Arc::downgrade(shared) })
     }
 
     /// The id of the snapshot. It contains the state below `id().end_offset`.
@@ -139,18 +127,6 @@ impl SnapshotReader {
             shared.snapshots.read_failed(self.file, error);
         }
         next
-    }
-
-    /// As [`next_batch`](Self::next_batch), blocking this thread.
-    ///
-    /// # Errors
-    /// Those of [`next_batch`](Self::next_batch).
-    ///
-    /// # Panics
-    /// Inside an async context, if the runtime can detect it.
-    pub fn next_batch_blocking(&mut self) -> Result<Option<SnapshotBatch>, SnapshotError> {
-        let rt = Arc::clone(&self.rt);
-        block_on(&*rt, self.next_batch())
     }
 }
 

@@ -16,20 +16,6 @@ use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::append::{AppendError, Appended};
 use crate::values::outcome::epoch::LeaderChangeError;
 
-/// Space in the queue for one append. Dropping it unused gives the space back.
-#[derive(Debug)]
-#[must_use = "a permit holds space in the queue"]
-pub struct Permit {
-    share: Share,
-}
-
-impl Permit {
-    /// Number of bytes that may be appended with it.
-    pub fn bytes(&self) -> usize {
-        self.share.bytes()
-    }
-}
-
 /// A leader's call: its epoch, and the failures that were received when it began.
 #[derive(Clone, Copy)]
 pub(crate) struct AsLeader {
@@ -63,8 +49,8 @@ impl MetadataLog {
     /// Nothing is durable on return; wait for [`Ticket::durable`]. Batches that wait at the same time share one sync.
     ///
     /// # Errors
-    /// [`AppendError::WrongEpoch`] if this log does not lead `epoch`; [`AppendError::QueueFull`] if too much is queued
-    /// (see [`reserve`](MetadataLog::reserve)); [`AppendError::EarlierFailed`] if an append has failed, and no caller had received that
+    /// [`AppendError::WrongEpoch`] if this log does not lead `epoch`; [`AppendError::QueueFull`] if too much is queued;
+    /// [`AppendError::EarlierFailed`] if an append has failed, and no caller had received that
     /// failure when this call began. The log is unchanged after any error.
     pub fn append_as_leader(&self, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, AppendError> {
         let leader = self.as_leader(epoch);
@@ -123,10 +109,10 @@ impl MetadataLog {
     /// # use kraftlog::bare_log::{AppendError, MetadataDir};
     /// # use kraftlog::{Epoch, LogConfig, MetadataLog};
     /// # let temporary = tempfile::tempdir()?;
-    /// # let dir = MetadataDir::open_blocking(temporary.path(), kraftlog::io::BackendChoice::Portable)?;
+    /// # let dir = kraftlog::io::rt::block_on(MetadataDir::open(temporary.path(), kraftlog::io::BackendChoice::Portable))?;
     /// # let (log, _) = MetadataLog::open_blocking(dir, LogConfig::default())?;
     /// # let (epoch, records) = (Epoch(1), [[1u8, 20, 0, 0]]);
-    /// # log.initialize_leader_epoch_blocking(epoch)?;
+    /// # kraftlog::io::rt::block_on(log.initialize_leader_epoch(epoch))?;
     /// # kraftlog::io::rt::block_on(async {
     /// let end = log.end_offset();
     /// log.append_records_after(epoch, end, records).await?.durable().await?;
@@ -233,45 +219,6 @@ impl MetadataLog {
         records: impl IntoIterator<Item = R>,
     ) -> Result<LeaderBatch, AppendError> {
         LeaderBatch::build(&self.shared().config, epoch, self.now_ms(), records)
-    }
-
-    /// Waits for `bytes` of space in the queue, for one append. Callers are served in the order of their calls. The wait ends
-    /// with the close of the log, and the permit then has no bytes.
-    ///
-    /// # Cancel safety
-    /// Dropping the future takes no space.
-    pub async fn reserve(&self, bytes: usize) -> Permit {
-        Permit { share: self.shared().budget.take(bytes).await }
-    }
-
-    /// As [`reserve`](MetadataLog::reserve), blocking this thread.
-    ///
-    /// # Panics
-    /// Inside an async context, if the runtime can detect it.
-    pub fn reserve_blocking(&self, bytes: usize) -> Permit {
-        block_on(&*self.shared().rt, self.reserve(bytes))
-    }
-
-    /// As [`append_as_leader`](MetadataLog::append_as_leader), in space that was reserved before. If the batch is larger
-    /// than the permit, more space is taken if there is some.
-    ///
-    /// A failure that any caller has received before this call does not refuse it, also if the permit is older.
-    ///
-    /// # Errors
-    /// Those of [`append_as_leader`](MetadataLog::append_as_leader).
-    pub fn try_append(&self, permit: Permit, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, AppendError> {
-        let leader = self.as_leader(epoch);
-        let mut batch = self.check_leader_batch(batch)?;
-        let bytes = batch.bytes.len();
-
-        let mut share = permit.share;
-        if share.bytes() >= bytes {
-            share.shrink_to(bytes);
-        } else {
-            drop(share);
-            share = self.take_share(bytes)?;
-        }
-        self.queue_as_leader(share, leader, &mut batch, |_| Ok(()))
     }
 
     /// Appends the first batch of an epoch.

@@ -21,17 +21,6 @@ impl MetadataLog {
         Ok(self.shared().answer(flushed).await??)
     }
 
-    /// As [`flush`](MetadataLog::flush), blocking this thread.
-    ///
-    /// # Errors
-    /// Those of [`flush`](MetadataLog::flush).
-    ///
-    /// # Panics
-    /// Inside an async context, if the runtime can detect it.
-    pub fn flush_blocking(&self) -> Result<(), WaitError> {
-        block_on(&*self.shared().rt, self.flush())
-    }
-
     /// Closes the log: everything queued before becomes durable, the active segment gets its exact length, and the next
     /// open reads only the end of the log.
     ///

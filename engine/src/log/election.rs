@@ -2,7 +2,6 @@
 
 use crate::contents::vote::VoteChange;
 use crate::log::handle::MetadataLog;
-use crate::sync::blocking::block_on;
 use crate::values::election::Election;
 use crate::values::ids::Epoch;
 use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
@@ -37,13 +36,16 @@ impl MetadataLog {
     /// use kraftlog::{Epoch, LogConfig, NodeId, Offset};
     ///
     /// # let temporary = tempfile::tempdir()?;
-    /// # let dir = MetadataDir::open_blocking(temporary.path(), kraftlog::io::BackendChoice::Portable)?;
-    /// let (log, _) = MetadataLog::open_blocking(dir, LogConfig::default())?;
+    /// # kraftlog::io::rt::block_on(async {
+    /// # let dir = MetadataDir::open(temporary.path(), kraftlog::io::BackendChoice::Portable).await?;
+    /// let (log, _) = MetadataLog::open(dir, LogConfig::default()).await?;
     /// let position = EpochEnd { epoch: Epoch(4), end_offset: Offset(100) };
     /// let [first, second] = [2, 3].map(|id| Vote { id, directory_id: Uuid::ZERO });
-    /// assert_eq!(log.vote_blocking(Epoch(5), first, position)?, VoteOutcome::Granted);
-    /// assert_eq!(log.vote_blocking(Epoch(5), second, position)?, VoteOutcome::VotedAlready(NodeId(2)));
-    /// # log.close_blocking()?;
+    /// assert_eq!(log.vote(Epoch(5), first, position).await?, VoteOutcome::Granted);
+    /// assert_eq!(log.vote(Epoch(5), second, position).await?, VoteOutcome::VotedAlready(NodeId(2)));
+    /// # log.close().await?;
+    /// # Ok::<(), kraftlog::EngineError>(())
+    /// # })?;
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     ///
@@ -63,21 +65,5 @@ impl MetadataLog {
             return Ok(VoteOutcome::InvalidRequest);
         }
         self.change_vote(epoch, VoteChange::Request { candidate, position }).await
-    }
-
-    /// As [`vote`](MetadataLog::vote), blocking this thread.
-    ///
-    /// # Errors
-    /// Those of [`vote`](MetadataLog::vote).
-    ///
-    /// # Panics
-    /// Inside an async context, if the runtime can detect it.
-    pub fn vote_blocking(
-        &self,
-        epoch: Epoch,
-        candidate: Vote,
-        position: EpochEnd,
-    ) -> Result<VoteOutcome, QuorumWriteError> {
-        block_on(&*self.shared().rt, self.vote(epoch, candidate, position))
     }
 }

@@ -132,17 +132,6 @@ impl MetadataLog {
         self.shared().answer(begun).await?
     }
 
-    /// As [`initialize_leader_epoch`](MetadataLog::initialize_leader_epoch), blocking this thread.
-    ///
-    /// # Errors
-    /// Those of [`initialize_leader_epoch`](MetadataLog::initialize_leader_epoch).
-    ///
-    /// # Panics
-    /// Inside an async context, if the runtime can detect it.
-    pub fn initialize_leader_epoch_blocking(&self, epoch: Epoch) -> Result<(), EpochError> {
-        block_on(&*self.shared().rt, self.initialize_leader_epoch(epoch))
-    }
-
     /// Appends the first batch of `epoch`: LeaderChange. The same batch has KRaftVersion and Voters, if the newest voter
     /// set comes from the zero checkpoint, which followers do not get, or if the entry of `leader` has changed.
     ///

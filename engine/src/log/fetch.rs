@@ -7,7 +7,6 @@ use crate::log::append_as_follower::{Answered, FollowerAppend};
 use crate::log::handle::MetadataLog;
 use crate::log::snapshot::receive::SnapshotReceiver;
 use crate::log::ticket::Ticket;
-use crate::sync::blocking::block_on;
 use crate::values::error::ErrorKind;
 use crate::values::ids::{Leader, Offset, SnapshotId};
 use crate::values::outcome::append::AppendError;
@@ -178,17 +177,6 @@ impl MetadataLog {
         })
     }
 
-    /// As [`answer_fetch`](MetadataLog::answer_fetch), blocking this thread.
-    ///
-    /// # Errors
-    /// Those of [`answer_fetch`](MetadataLog::answer_fetch).
-    ///
-    /// # Panics
-    /// Inside an async context, if the runtime can detect it.
-    pub fn answer_fetch_blocking(&self, asked: EpochEnd, bytes_max: usize) -> Result<FetchAnswer, ReadError> {
-        block_on(&*self.shared().rt, self.answer_fetch(asked, bytes_max))
-    }
-
     /// Does what the leader's answer to a fetch asks for: appends records and raises the high watermark, truncates what
     /// diverges, or begins to store a snapshot. `asked` is the [`durable_position`](MetadataLog::durable_position) in the request.
     /// If the log has changed since, an answer
@@ -255,22 +243,6 @@ impl MetadataLog {
                 Ok(FetchOutcome::Snapshot(self.store_snapshot(id, leader).await?))
             }
         }
-    }
-
-    /// As [`apply_fetch`](MetadataLog::apply_fetch), blocking this thread.
-    ///
-    /// # Errors
-    /// Those of [`apply_fetch`](MetadataLog::apply_fetch).
-    ///
-    /// # Panics
-    /// Inside an async context, if the runtime can detect it.
-    pub fn apply_fetch_blocking(
-        &self,
-        leader: Leader,
-        asked: EpochEnd,
-        answer: FetchAnswer,
-    ) -> Result<FetchOutcome, FetchError> {
-        block_on(&*self.shared().rt, self.apply_fetch(leader, asked, answer))
     }
 
     /// A leader counts its high watermark itself.

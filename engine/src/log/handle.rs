@@ -153,13 +153,13 @@ use std::sync::Arc;
 /// # let open = |name| {
 /// #     let path = temporary.path().join(name);
 /// #     std::fs::create_dir(&path)?;
-/// #     let dir = MetadataDir::open_blocking(&path, BackendChoice::Auto)?;
+/// #     let dir = kraftlog::io::rt::block_on(MetadataDir::open(&path, BackendChoice::Auto))?;
 /// #     Ok::<_, Box<dyn std::error::Error>>(MetadataLog::open_blocking(dir, LogConfig::default())?.0)
 /// # };
 /// # let (leader, log) = (open("leader")?, open("follower")?);
-/// # leader.initialize_leader_epoch_blocking(Epoch(3))?;
+/// # kraftlog::io::rt::block_on(leader.initialize_leader_epoch(Epoch(3)))?;
 /// # for _ in 0..100 { leader.append_records(Epoch(3), [[1u8, 20, 0, 0]])?; }
-/// # leader.flush_blocking()?;
+/// # kraftlog::io::rt::block_on(leader.flush())?;
 /// # kraftlog::io::rt::block_on(follow(&log, Leader { node: NodeId(1), epoch: Epoch(3) }, &leader))?;
 /// # assert_eq!(log.durable_end(), leader.end_offset());
 /// # Ok(())
@@ -262,7 +262,7 @@ impl MetadataLog {
     }
 
     /// The metadata directory.
-    pub fn path(&self) -> &Path {
+    pub(crate) fn path(&self) -> &Path {
         &self.shared().dir
     }
 
@@ -403,13 +403,5 @@ impl MetadataLog {
     /// [`ControlError::NotReadYet`] at or above the log end; [`voters`](MetadataLog::voters) returns the newest set.
     pub fn voters_at(&self, offset: Offset) -> Result<Option<VoterSet>, ControlError> {
         self.shared().contents.with(|contents| Ok(contents.control().voters_at(offset)?.cloned()))
-    }
-
-    /// kraft.version in force after the record at `offset`; 0 if no record sets it.
-    ///
-    /// # Errors
-    /// [`ControlError::NotReadYet`] at or above the log end.
-    pub fn kraft_version_at(&self, offset: Offset) -> Result<i16, ControlError> {
-        self.shared().contents.with(|contents| contents.control().kraft_version_at(offset))
     }
 }

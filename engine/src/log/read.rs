@@ -11,7 +11,6 @@ use crate::lane::shared::ops::{LogOp, ReadOp};
 use crate::log::cached_read::CachedRead;
 use crate::log::handle::MetadataLog;
 use crate::metrics::Metrics;
-use crate::sync::blocking::block_on;
 use crate::sync::oneshot::oneshot;
 use crate::values::config::ANSWER_BYTES_MAX;
 use crate::values::ids::Offset;
@@ -86,21 +85,5 @@ impl MetadataLog {
             }
         }
         read
-    }
-
-    /// As [`read`](MetadataLog::read), blocking this thread.
-    ///
-    /// # Errors
-    /// Those of [`read`](MetadataLog::read).
-    ///
-    /// # Panics
-    /// Inside an async context, if the runtime can detect it.
-    pub fn read_blocking(
-        &self,
-        from: Offset,
-        isolation: Isolation,
-        bytes_max: usize,
-    ) -> Result<Fetched, ReadError> {
-        block_on(&*self.shared().rt, self.read(from, isolation, bytes_max))
     }
 }

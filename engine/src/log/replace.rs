@@ -3,7 +3,6 @@
 use crate::lane::shared::ops::{InstallOp, LogOp, VerifiedSnapshot};
 use crate::lane::shared::order::Hold;
 use crate::log::handle::MetadataLog;
-use crate::sync::blocking::block_on;
 use crate::sync::oneshot::oneshot;
 use crate::values::ids::SnapshotId;
 use crate::values::outcome::truncate::TruncateError;
@@ -54,16 +53,5 @@ impl MetadataLog {
             SnapshotReceiveError::Write(SnapshotWriteError::Closed) => TruncateError::Closed,
             other => TruncateError::Snapshot(Box::new(other)),
         })
-    }
-
-    /// As [`truncate_to_latest_snapshot`](MetadataLog::truncate_to_latest_snapshot), blocking this thread.
-    ///
-    /// # Errors
-    /// Those of [`truncate_to_latest_snapshot`](MetadataLog::truncate_to_latest_snapshot).
-    ///
-    /// # Panics
-    /// Inside an async context, if the runtime can detect it.
-    pub fn truncate_to_latest_snapshot_blocking(&self) -> Result<bool, TruncateError> {
-        block_on(&*self.shared().rt, self.truncate_to_latest_snapshot())
     }
 }

@@ -103,17 +103,6 @@ impl Ticket {
         .await
     }
 
-    /// As [`readable`](Ticket::readable), blocking this thread.
-    ///
-    /// # Errors
-    /// Those of [`durable`](Ticket::durable).
-    ///
-    /// # Panics
-    /// Inside an async context, if the runtime can detect it; and as [`readable`](Ticket::readable).
-    pub fn readable_blocking(&self, watch: &Watch) -> Result<Appended, AppendError> {
-        block_on(&*self.answer.rt, self.readable(watch))
-    }
-
     /// True if [`durable`](Ticket::durable) would answer at once.
     pub fn is_settled(&self) -> bool {
         self.answer.outcomes.get(self.appended.end()).is_some()

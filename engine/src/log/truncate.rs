@@ -2,7 +2,6 @@
 
 use crate::lane::shared::ops::{Asked, LogOp, TruncateOp, TruncateTo};
 use crate::log::handle::MetadataLog;
-use crate::sync::blocking::block_on;
 use crate::sync::oneshot::oneshot;
 use crate::values::ids::Offset;
 use crate::values::outcome::truncate::TruncateError;
@@ -36,28 +35,6 @@ impl MetadataLog {
     /// As [`truncate_to`](MetadataLog::truncate_to).
     pub async fn truncate_to_end_offset(&self, end: EpochEnd) -> Result<Offset, TruncateError> {
         self.truncate(TruncateTo::EndOf(end), None).await
-    }
-
-    /// As [`truncate_to`](MetadataLog::truncate_to), blocking this thread.
-    ///
-    /// # Errors
-    /// Those of [`truncate_to`](MetadataLog::truncate_to).
-    ///
-    /// # Panics
-    /// Inside an async context, if the runtime can detect it.
-    pub fn truncate_to_blocking(&self, offset: Offset) -> Result<Offset, TruncateError> {
-        block_on(&*self.shared().rt, self.truncate_to(offset))
-    }
-
-    /// As [`truncate_to_end_offset`](MetadataLog::truncate_to_end_offset), blocking this thread.
-    ///
-    /// # Errors
-    /// Those of [`truncate_to`](MetadataLog::truncate_to).
-    ///
-    /// # Panics
-    /// Inside an async context, if the runtime can detect it.
-    pub fn truncate_to_end_offset_blocking(&self, end: EpochEnd) -> Result<Offset, TruncateError> {
-        block_on(&*self.shared().rt, self.truncate_to_end_offset(end))
     }
 
     /// Truncates, but only if the log and the leader are still those of the request that the leader has answered.

@@ -6,7 +6,6 @@
 use crate::contents::vote::VoteChange;
 use crate::lane::shared::ops::{LogOp, VoteOp};
 use crate::log::handle::MetadataLog;
-use crate::sync::blocking::block_on;
 use crate::sync::oneshot::oneshot;
 use crate::values::ids::{Epoch, NodeId};
 use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
@@ -41,17 +40,6 @@ impl MetadataLog {
             return Err(QuorumWriteError::OwnId { node: leader });
         }
         self.change_vote(epoch, VoteChange::Follow(leader)).await.map(drop)
-    }
-
-    /// As [`follow`](MetadataLog::follow), blocking this thread.
-    ///
-    /// # Errors
-    /// Those of [`follow`](MetadataLog::follow).
-    ///
-    /// # Panics
-    /// Inside an async context, if the runtime can detect it.
-    pub fn follow_blocking(&self, epoch: Epoch, leader: NodeId) -> Result<(), QuorumWriteError> {
-        block_on(&*self.shared().rt, self.follow(epoch, leader))
     }
 
     /// Queues a change of `quorum-state`, and waits until it is durable.
@@ -102,17 +90,6 @@ impl QuorumStateFile {
         Ok(self.log.shared().answer(read).await?)
     }
 
-    /// As [`read`](QuorumStateFile::read), blocking this thread.
-    ///
-    /// # Errors
-    /// Those of [`read`](QuorumStateFile::read).
-    ///
-    /// # Panics
-    /// Inside an async context, if the runtime can detect it.
-    pub fn read_blocking(&self) -> Result<Option<QuorumState>, QuorumWriteError> {
-        block_on(&*self.log.shared().rt, self.read())
-    }
-
     /// Replaces the state. On return it is durable; act on it only then.
     ///
     /// A newer epoch ends the older ones from the first poll on: this log appends nothing more as their leader, and accepts no
@@ -141,16 +118,5 @@ impl QuorumStateFile {
 
         let change = VoteChange::State(QuorumState { leader_id, voted, ..state.clone() });
         self.log.change_vote(Epoch(state.leader_epoch), change).await.map(drop)
-    }
-
-    /// As [`write`](QuorumStateFile::write), blocking this thread.
-    ///
-    /// # Errors
-    /// Those of [`write`](QuorumStateFile::write).
-    ///
-    /// # Panics
-    /// Inside an async context, if the runtime can detect it.
-    pub fn write_blocking(&self, state: &QuorumState) -> Result<(), QuorumWriteError> {
-        block_on(&*self.log.shared().rt, self.write(state))
     }
 }

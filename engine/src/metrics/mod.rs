@@ -90,7 +90,7 @@ metrics! {
         /// Segments removed, because a snapshot contains their records.
         segments_removed, "kraftlog_segments_removed_total";
         /// Cleanings that failed.
-        /// [`MetadataLog::cleaning_failure`](crate::MetadataLog::cleaning_failure) has the cause.
+        /// [`MetadataLog::clean`](crate::MetadataLog::clean) tries again, and returns the cause.
         cleanings_failed, "kraftlog_cleanings_failed_total";
         /// Reads answered from memory.
         reads_from_memory, "kraftlog_reads_from_memory_total";

@@ -72,11 +72,6 @@ impl ClusterId {
         .await
     }
 
-    /// Like [`wait`](ClusterId::wait), but blocks this thread.
-    pub fn wait_blocking(&self) -> Arc<str> {
-        kraftlog_io::rt::block_on(self.wait())
-    }
-
     /// Sets the durable id and wakes all waiting tasks. A second call has no effect.
     pub(super) fn set(&self, id: &str) {
         if self.shared.id.set(Arc::from(id)).is_ok() {
@@ -95,7 +90,8 @@ mod tests {
         let cell = ClusterId::new(None);
         assert_eq!(cell.get(), None);
         std::thread::scope(|scope| {
-            let threads: Vec<_> = (0..8).map(|_| scope.spawn(|| cell.wait_blocking())).collect();
+            let threads: Vec<_> =
+                (0..8).map(|_| scope.spawn(|| kraftlog_io::rt::block_on(cell.wait()))).collect();
             cell.set("Jk01gj4RQRegVl2GLqYuTg");
             cell.set("another");
             for thread in threads {

@@ -91,7 +91,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// Options of a start.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Clone, Default)]
 #[non_exhaustive]
 pub struct StartOptions {
     /// Back end of the metadata log and of `meta.properties`. `KRAFTLOG_IO` overrides it.
@@ -101,6 +101,18 @@ pub struct StartOptions {
     /// The expected cluster id. Directories of another cluster are refused. A node that does not know its cluster stores this id
     /// and need not learn it.
     pub cluster_id: Option<String>,
+    /// A runtime of your own, such as a simulated one, and its description. `backend` and `executor` then have no effect.
+    pub runtime: Option<(Arc<dyn Rt>, BackendReport)>,
+}
+
+impl fmt::Debug for StartOptions {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("StartOptions")
+            .field("backend", &self.backend)
+            .field("executor", &self.executor)
+            .field("cluster_id", &self.cluster_id)
+            .finish_non_exhaustive()
+    }
 }
 
 /// The identity of a running node. It does not change.
@@ -170,6 +182,10 @@ impl Node {
     /// # Cancel safety
     /// A write that has begun continues, and the next start in this process waits for it.
     pub async fn start_with(config: NodeConfig, options: StartOptions) -> Result<Node, StartError> {
+        if let Some((rt, backend)) = options.runtime.clone() {
+            return Node::start_in(config, options, rt, backend, |dir| Ok(dir.to_path_buf())).await;
+        }
+
         // The start may have to create the directory.
         let dir = config.metadata_dir().to_path_buf();
         let existing =
@@ -181,37 +197,12 @@ impl Node {
         Node::start_in(config, options, rt, backend, real_path).await
     }
 
-    /// Like [`start_with`](Node::start_with), but with the caller's runtime, for example a simulated one. The
-    /// log uses it too, and `options.backend` and `options.executor` have no effect.
-    ///
-    /// # Errors
-    /// See [`start_with`](Node::start_with).
-    ///
-    /// # Cancel safety
-    /// See [`start_with`](Node::start_with).
-    pub async fn start_with_rt(
-        config: NodeConfig,
-        options: StartOptions,
-        rt: Arc<dyn Rt>,
-        backend: BackendReport,
-    ) -> Result<Node, StartError> {
-        Node::start_in(config, options, rt, backend, |dir| Ok(dir.to_path_buf())).await
-    }
-
     /// Like [`start`](Node::start), but blocks this thread.
     ///
     /// # Errors
     /// See [`start_with`](Node::start_with).
     pub fn start_blocking(config: NodeConfig) -> Result<Node, StartError> {
         kraftlog_io::rt::block_on(Node::start(config))
-    }
-
-    /// Like [`start_with`](Node::start_with), but blocks this thread.
-    ///
-    /// # Errors
-    /// See [`start_with`](Node::start_with).
-    pub fn start_with_blocking(config: NodeConfig, options: StartOptions) -> Result<Node, StartError> {
-        kraftlog_io::rt::block_on(Node::start_with(config, options))
     }
 
     /// `resolve` returns the path under which the log uses the metadata directory.

@@ -16,7 +16,6 @@ pub struct MemberBuilder {
     config: NodeConfig,
     options: StartOptions,
     log_options: LogConfig,
-    runtime: Option<(Arc<dyn Rt>, BackendReport)>,
     no_op_interval: Option<Duration>,
 }
 
@@ -29,7 +28,7 @@ impl Member {
     /// Without a close, each handle that is left, such as a `Commit`, keeps that member open.
     ///
     /// # Errors
-    /// Those of [`Node::start`] and [`open`](Member::open).
+    /// Those of [`Node::start`] and [`MetadataLog::open`](crate::MetadataLog::open).
     pub async fn start(config: NodeConfig) -> Result<Member, EngineError> {
         Member::builder(config).start().await
     }
@@ -48,13 +47,7 @@ impl Member {
     /// ```
     pub fn builder(config: NodeConfig) -> MemberBuilder {
         let log_options = config.log_config();
-        MemberBuilder {
-            config,
-            options: StartOptions::default(),
-            log_options,
-            runtime: None,
-            no_op_interval: None,
-        }
+        MemberBuilder { config, options: StartOptions::default(), log_options, no_op_interval: None }
     }
 }
 
@@ -74,7 +67,7 @@ impl MemberBuilder {
     /// Takes disks, threads, time, and randomness from this runtime, such as a simulated one. `report`
     /// describes it. The [`executor`](Self::executor) and the [`backend`](Self::backend) then have no effect.
     pub fn runtime(mut self, rt: Arc<dyn Rt>, report: BackendReport) -> MemberBuilder {
-        self.runtime = Some((rt, report));
+        self.options.runtime = Some((rt, report));
         self
     }
 
@@ -107,14 +100,8 @@ impl MemberBuilder {
     /// # Errors
     /// Those of [`Member::start`].
     pub async fn start(self) -> Result<Member, EngineError> {
-        let node = match self.runtime {
-            Some((rt, report)) => Node::start_with_rt(self.config, self.options, rt, report).await?,
-            None => Node::start_with(self.config, self.options).await?,
-        };
-        let member = Member::open_with(&node, self.log_options, self.no_op_interval).await?;
-
-        *member.inner.node.lock() = Some(node);
-        Ok(member)
+        let node = Node::start_with(self.config, self.options).await?;
+        Member::open(node, self.log_options, self.no_op_interval).await
     }
 }
 

@@ -56,8 +56,8 @@ pub(super) struct Inner {
     log: MetadataLog,
     loader: Loader,
     report: OpenReport,
-    /// The locks of the directories, unless the program keeps them.
-    pub(super) node: Mutex<Option<Node>>,
+    /// The locks of the directories, until the close.
+    node: Mutex<Option<Node>>,
     pub(super) contact: Mutex<Contact>,
     pub(super) news: Observed<News>,
     /// `run` holds this lock.
@@ -77,18 +77,8 @@ pub(super) struct Candidacy {
 }
 
 impl Member {
-    /// As [`start`](Member::start), for a [`Node`] that you have started and keep. Most programs only need
-    /// the [`builder`](Member::builder). Take `options` from [`Node::log_config`]. Role, ids, and voters are
-    /// always those of the node.
-    ///
-    /// # Errors
-    /// Those of [`MetadataLog::open`] and [`Loader::start`].
-    pub async fn open(node: &Node, options: LogConfig) -> Result<Member, EngineError> {
-        Member::open_with(node, options, None).await
-    }
-
-    pub(super) async fn open_with(
-        node: &Node,
+    pub(super) async fn open(
+        node: Node,
         options: LogConfig,
         no_op_interval: Option<Duration>,
     ) -> Result<Member, EngineError> {
@@ -113,10 +103,10 @@ impl Member {
             config,
             cluster_id: node.cluster_id().clone(),
             identity: Arc::downgrade(&node.identity_files()),
-            loader: Loader::start(node, &log)?,
+            loader: Loader::start(&node, &log)?,
             log,
             report,
-            node: Mutex::new(None),
+            node: Mutex::new(Some(node)),
             contact: Mutex::default(),
             news: Observed::new(News::default()),
             running: futures_util::lock::Mutex::new(()),
@@ -131,8 +121,8 @@ impl Member {
         Ok(member)
     }
 
-    /// Makes the queued appends durable, and ends all calls of this node with [`ErrorKind::Fenced`](crate::ErrorKind::Fenced). After
-    /// [`start`](Member::start), it also releases the directories. A process that ends without it loses nothing that was acknowledged.
+    /// Makes the queued appends durable, and ends all calls of this node with [`ErrorKind::Fenced`](crate::ErrorKind::Fenced). It
+    /// also releases the directories. A process that ends without it loses nothing that was acknowledged.
     ///
     /// The close continues if its future is dropped. Each further call waits for its end, and has the same result.
     ///

@@ -217,6 +217,7 @@ impl Share {
     }
 
     /// Number of bytes.
+    #[cfg(all(test, loom))]
     pub(crate) fn bytes(&self) -> usize {
         self.bytes
     }

@@ -104,9 +104,8 @@ impl Directory {
             .map_err(|cause| ObserveError::storage(ErrorKind::Invalid, cause))?;
         let mut options = StartOptions::default();
         options.cluster_id = cluster_id;
-        Node::start_with_rt(config, options, Arc::clone(&self.rt), self.backend.clone())
-            .await
-            .map_err(|cause| ObserveError::storage(cause.kind(), cause))
+        options.runtime = Some((Arc::clone(&self.rt), self.backend.clone()));
+        Node::start_with(config, options).await.map_err(|cause| ObserveError::storage(cause.kind(), cause))
     }
 
     pub(crate) async fn on_disk<T: Send + 'static>(

@@ -5,6 +5,7 @@ use crate::handles::Handles;
 use jni::objects::{JClass, JObject, JString};
 use jni::{Env, EnvUnowned, jni_mangle, jni_sig, jni_str};
 use kraftlog_core::bare_log::{MetadataDir, Watch};
+use kraftlog_core::io::rt::block_on;
 use kraftlog_core::io::{BackendChoice, DirLock};
 use kraftlog_core::{LogConfig, MetadataLog, NodeId};
 use std::path::PathBuf;
@@ -34,7 +35,7 @@ pub fn open(
         let dir = if is_locked {
             MetadataDir::with_lock(DirLock::assume_held(&path)?, BackendChoice::Auto)?
         } else {
-            MetadataDir::open_blocking(&path, BackendChoice::Auto)?
+            block_on(MetadataDir::open(&path, BackendChoice::Auto))?
         };
 
         eprintln!("kraftlog opens on {}", dir.backend().backend);

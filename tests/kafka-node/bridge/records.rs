@@ -5,6 +5,7 @@ use crate::open::{LOGS, log_of};
 use jni::objects::{JByteArray, JClass, JLongArray};
 use jni::{Env, EnvUnowned, jni_mangle};
 use kraftlog_core::bare_log::{Isolation, Ticket, Validity};
+use kraftlog_core::io::rt::block_on;
 use kraftlog_core::{Epoch, EpochEnd, Offset};
 
 #[jni_mangle("kraftlog.Bridge")]
@@ -55,7 +56,7 @@ pub fn append_as_follower<'local>(
 
 #[jni_mangle("kraftlog.Bridge")]
 pub fn flush(env: EnvUnowned<'_>, _: JClass<'_>, log: i64) {
-    call(env, |_| Ok(log_of(log).flush_blocking()?));
+    call(env, |_| Ok(block_on(log_of(log).flush())?));
 }
 
 #[jni_mangle("kraftlog.Bridge")]
@@ -69,7 +70,7 @@ pub fn read<'local>(
 ) -> JByteArray<'local> {
     call(env, |env| {
         let isolation = if is_committed { Isolation::Committed } else { Isolation::Uncommitted };
-        let fetched = log_of(log).read_blocking(Offset(from), isolation, bytes_max.try_into()?)?;
+        let fetched = block_on(log_of(log).read(Offset(from), isolation, bytes_max.try_into()?))?;
         Ok(env.byte_array_from_slice(&fetched.bytes)?)
     })
 }
@@ -141,13 +142,13 @@ pub fn validate<'local>(
 
 #[jni_mangle("kraftlog.Bridge")]
 pub fn truncate_to(env: EnvUnowned<'_>, _: JClass<'_>, log: i64, offset: i64) -> i64 {
-    call(env, |_| Ok(log_of(log).truncate_to_blocking(Offset(offset))?.0))
+    call(env, |_| Ok(block_on(log_of(log).truncate_to(Offset(offset)))?.0))
 }
 
 #[jni_mangle("kraftlog.Bridge")]
 pub fn truncate_to_end_offset(env: EnvUnowned<'_>, _: JClass<'_>, log: i64, offset: i64, epoch: i32) -> i64 {
     let end = EpochEnd { end_offset: Offset(offset), epoch: Epoch(epoch) };
-    call(env, |_| Ok(log_of(log).truncate_to_end_offset_blocking(end)?.0))
+    call(env, |_| Ok(block_on(log_of(log).truncate_to_end_offset(end))?.0))
 }
 
 pub(crate) fn long_array<'local>(env: &mut Env<'local>, numbers: &[i64]) -> Result<JLongArray<'local>> {
@@ -162,6 +163,6 @@ fn wait_until_readable<'local>(
     log: i64,
     ticket: &Ticket,
 ) -> Result<JLongArray<'local>> {
-    let appended = ticket.readable_blocking(&LOGS.get(log).watch)?;
+    let appended = block_on(ticket.readable(&LOGS.get(log).watch))?;
     long_array(env, &[appended.first.0, appended.last.0])
 }

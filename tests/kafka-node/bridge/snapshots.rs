@@ -6,6 +6,7 @@ use crate::open::log_of;
 use crate::records::long_array;
 use jni::objects::{JByteArray, JClass, JLongArray};
 use jni::{Env, EnvUnowned, jni_mangle};
+use kraftlog_core::io::rt::block_on;
 use kraftlog_core::snapshot::{
     SnapshotError, SnapshotReceiveError, SnapshotReceiver, SnapshotWriteError, SnapshotWriter,
 };
@@ -58,7 +59,7 @@ pub fn snapshot_bytes<'local>(
 ) -> JByteArray<'local> {
     call(env, |env| {
         let id = SnapshotId::new(offset, epoch);
-        let part = log_of(log).snapshot_bytes_blocking(id, position.try_into()?, bytes_max.try_into()?)?;
+        let part = block_on(log_of(log).snapshot_bytes(id, position.try_into()?, bytes_max.try_into()?))?;
         Ok(env.byte_array_from_slice(&part.bytes)?)
     })
 }
@@ -72,13 +73,13 @@ pub fn snapshot_batches<'local>(
     epoch: i32,
 ) -> JByteArray<'local> {
     call(env, |env| {
-        let mut reader = match log_of(log).open_snapshot_blocking(SnapshotId::new(offset, epoch)) {
+        let mut reader = match block_on(log_of(log).open_snapshot(SnapshotId::new(offset, epoch))) {
             Err(SnapshotError::Unknown { .. }) => return Ok(JByteArray::null()),
             reader => reader?,
         };
 
         let mut batches = Vec::new();
-        while let Some(batch) = reader.next_batch_blocking()? {
+        while let Some(batch) = block_on(reader.next_batch())? {
             batches.extend_from_slice(batch.bytes());
         }
         Ok(env.byte_array_from_slice(&batches)?)
@@ -106,7 +107,7 @@ pub fn store_snapshot(
     let id = SnapshotId::new(offset, epoch);
     let leader = Leader { node: NodeId(leader), epoch: Epoch(leader_epoch) };
 
-    call(env, |_| match log_of(log).store_snapshot_blocking(id, leader) {
+    call(env, |_| match block_on(log_of(log).store_snapshot(id, leader)) {
         Err(SnapshotReceiveError::Write(SnapshotWriteError::AlreadyKnown { .. })) => Ok(NO_HANDLE),
         receiver => Ok(UNFINISHED.add(Mutex::new(Unfinished::Received(receiver?)))),
     })
@@ -124,9 +125,9 @@ pub fn append_to_snapshot(
         let bytes = env.convert_byte_array(&bytes)?;
 
         match &mut *UNFINISHED.get(snapshot).lock() {
-            Unfinished::Own(writer) => writer.append_batch_blocking(bytes)?,
+            Unfinished::Own(writer) => block_on(writer.append_batch(bytes))?,
             Unfinished::Received(receiver) => {
-                receiver.write_at_blocking(receiver.leader(), position.try_into()?, bytes.into())?
+                block_on(receiver.write_at(receiver.leader(), position.try_into()?, bytes.into()))?
             }
         }
         Ok(())
@@ -137,7 +138,7 @@ pub fn append_to_snapshot(
 pub fn finish_snapshot(env: EnvUnowned<'_>, _: JClass<'_>, snapshot: i64) -> bool {
     call(env, |_| match UNFINISHED.take(snapshot).into_inner() {
         Unfinished::Own(writer) => Ok(if_needed(writer.freeze_blocking())?.is_some()),
-        Unfinished::Received(receiver) => Ok(receiver.finish_blocking().map(|_| true)?),
+        Unfinished::Received(receiver) => Ok(block_on(receiver.finish()).map(|_| true)?),
     })
 }
 
@@ -151,17 +152,17 @@ pub fn discard_snapshot(env: EnvUnowned<'_>, _: JClass<'_>, snapshot: i64) {
 
 #[jni_mangle("kraftlog.Bridge")]
 pub fn truncate_to_latest_snapshot(env: EnvUnowned<'_>, _: JClass<'_>, log: i64) -> bool {
-    call(env, |_| Ok(log_of(log).truncate_to_latest_snapshot_blocking()?))
+    call(env, |_| Ok(block_on(log_of(log).truncate_to_latest_snapshot())?))
 }
 
 #[jni_mangle("kraftlog.Bridge")]
 pub fn delete_before(env: EnvUnowned<'_>, _: JClass<'_>, log: i64, offset: i64, epoch: i32) -> i64 {
-    call(env, |_| Ok(log_of(log).delete_before_blocking(SnapshotId::new(offset, epoch))?.0))
+    call(env, |_| Ok(block_on(log_of(log).delete_before(SnapshotId::new(offset, epoch)))?.0))
 }
 
 #[jni_mangle("kraftlog.Bridge")]
 pub fn clean(env: EnvUnowned<'_>, _: JClass<'_>, log: i64) -> i64 {
-    call(env, |_| Ok(log_of(log).clean_blocking()?.0))
+    call(env, |_| Ok(block_on(log_of(log).clean())?.0))
 }
 
 /// `None` if the log has this snapshot or a newer one. That is normal for a node that receives one while it writes its own.

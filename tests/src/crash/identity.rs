@@ -9,6 +9,7 @@ use super::check::{chain, guarded};
 use super::exhaustive::{hash, images};
 use super::mistakes;
 use super::report::{Tally, Violation};
+use crate::support::start_node;
 use kraftlog::Offset;
 use kraftlog::format::{FormatError, FormatPlan, FormatRequest, Layout, QuorumArgument};
 use kraftlog::node::{ClusterId, IdentityError, LearnedClusterId, Node, NodeConfig, StartOptions};
@@ -221,8 +222,7 @@ async fn format_again(machine: &Machine, story: Story, lost_names: bool) -> Resu
 async fn start(machine: &Machine, story: Story) -> Result<Node, String> {
     let mut options = StartOptions::default();
     options.cluster_id = (story == Story::StartWithId).then(|| CLUSTER_ID.to_owned());
-    let started =
-        Node::start_with_rt(story.config(), options, mistakes::rt(machine), machine.backend()).await;
+    let started = start_node(story.config(), options, mistakes::rt(machine), machine.backend()).await;
     started.map_err(|error| format!("start: {}", chain(&error)))
 }
 

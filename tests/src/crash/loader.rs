@@ -8,6 +8,7 @@ use super::exhaustive::images;
 use super::identity::{CLUSTER_ID, faults_of};
 use super::report::{Tally, Violation};
 use super::{LATENCIES, NODE_DIR, mistakes};
+use crate::support::start_node;
 use kraftlog::loader::Loader;
 use kraftlog::node::{Node, NodeConfig, StartOptions};
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, Preallocation};
@@ -163,8 +164,7 @@ async fn start(machine: &Machine) -> Result<(Node, MetadataLog), Box<dyn Error>>
         ("log.dirs", NODE_DIR),
     ];
     let config = NodeConfig::from_properties(&properties.into_iter().collect())?;
-    let node = Node::start_with_rt(config, StartOptions::default(), mistakes::rt(machine), machine.backend())
-        .await?;
+    let node = start_node(config, StartOptions::default(), mistakes::rt(machine), machine.backend()).await?;
     let mut config = LogConfig::default();
     (config.segment_bytes_max, config.preallocation) = (400, Preallocation::None);
     (config.snapshot_every_bytes, config.retention_bytes, config.clean_every_ms) = (1, Some(0), 0);

@@ -7,6 +7,7 @@ pub use alterations::{ALTER_CONFIGS, CREATE_ACLS, CREATE_TOPICS, DELETE_ACLS, Tr
 
 use kraftlog::bare_log::{Replayed, Ticket};
 use kraftlog::bootstrap::ReplayedState;
+use kraftlog::io::rt::block_on;
 use kraftlog::node::{Node, NodeConfig};
 use kraftlog::{Epoch, MetadataLog, Offset};
 use kraftlog_codecs::metadata::{MetadataRecord, TopicRecord};
@@ -29,7 +30,7 @@ impl OnlyVoter {
     pub fn start(config: NodeConfig) -> Result<OnlyVoter, Box<dyn Error>> {
         let node = Node::start_blocking(config)?;
         let (log, _) = node.open_log_blocking()?;
-        let epoch = Epoch(log.quorum_state().read_blocking()?.map_or(0, |state| state.leader_epoch) + 1);
+        let epoch = Epoch(block_on(log.quorum_state().read())?.map_or(0, |state| state.leader_epoch) + 1);
         let voter = log.voters().and_then(|mut set| set.voters.pop()).ok_or("the log has no voter")?;
         let first =
             log.become_leader_blocking(epoch, &voter, &[node.identity().node_id()])?.durable_blocking()?;
@@ -134,7 +135,7 @@ impl OnlyVoter {
         let mut writer = self.log().create_snapshot_blocking(id)?;
         records.chunks(1000).try_for_each(|records| writer.append_blocking(records))?;
         writer.freeze_blocking()?;
-        self.log().delete_before_blocking(id)?;
+        block_on(self.log().delete_before(id))?;
         Ok(())
     }
 

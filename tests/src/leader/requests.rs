@@ -9,6 +9,7 @@ use kraftlog_codecs::cursor::{Put, Reader};
 use kraftlog_codecs::tagged;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_image::{Image, Replayer};
+use kraftlog_io::rt::block_on;
 use parking_lot::Mutex;
 use std::cmp::Ordering;
 use std::io::{Read, Write};
@@ -121,7 +122,7 @@ impl Server {
         let mut replayer = Replayer::default();
         while replayer.next_offset() < self.log.high_watermark().0 {
             let read =
-                self.log.read_blocking(Offset(replayer.next_offset()), Isolation::Committed, 8 << 20)?;
+                block_on(self.log.read(Offset(replayer.next_offset()), Isolation::Committed, 8 << 20))?;
             for (_, batch) in Batches::new(&read.bytes) {
                 replayer.apply_batch(&batch?)?;
                 after_batch(replayer.image());
@@ -158,7 +159,7 @@ impl Server {
                 news,
                 self.log.rt().sleep(Duration::from_millis(wait_ms.into())),
             ));
-            match self.log.answer_fetch_blocking(asked, bytes_max as usize)? {
+            match block_on(self.log.answer_fetch(asked, bytes_max as usize))? {
                 FetchAnswer::Records { bytes, high_watermark } => {
                     (records, committed) = (bytes, high_watermark.0)
                 }
@@ -194,7 +195,7 @@ impl Server {
         let (error, id) = (self.epoch_error(r.i32()?), SnapshotId::new(r.i64()?, r.i32()?));
         tagged::read_unknown(r)?;
         let position = r.i64()?;
-        let part = self.log.snapshot_bytes_blocking(id, position.try_into()?, PART_BYTES).ok();
+        let part = block_on(self.log.snapshot_bytes(id, position.try_into()?, PART_BYTES)).ok();
         out.put(NAMED_PARTITION);
         out.put_i16(if error == 0 && part.is_none() { SNAPSHOT_NOT_FOUND } else { error });
         out.put(&snapshot_id(id));

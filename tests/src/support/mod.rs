@@ -22,12 +22,14 @@ pub use crate::seeds::{each_seed, seeds};
 pub use batches::{
     NO_OP, append, append_from_leader, batch, batch_at, big_batch, case, lead, voters, voters_batch,
 };
-pub use place::{Client, Place};
+pub use place::{Client, Place, wait};
 pub use way::Way;
 
-use kraftlog::node::NodeConfig;
+use kraftlog::node::{Node, NodeConfig, StartError, StartOptions};
 use kraftlog_codecs::properties::Properties;
 use kraftlog_io::sim::Latency;
+use kraftlog_io::{BackendReport, Rt};
+use std::sync::Arc;
 
 /// A broker whose directories need not be formatted.
 pub fn broker_config(log_dirs: &str, metadata_log_dir: &str) -> NodeConfig {
@@ -43,6 +45,17 @@ pub fn broker_config(log_dirs: &str, metadata_log_dir: &str) -> NodeConfig {
     .into_iter()
     .collect();
     NodeConfig::from_properties(&properties).unwrap()
+}
+
+/// Starts a node on this runtime.
+pub async fn start_node(
+    config: NodeConfig,
+    mut options: StartOptions,
+    rt: Arc<dyn Rt>,
+    backend: BackendReport,
+) -> Result<Node, StartError> {
+    options.runtime = Some((rt, backend));
+    Node::start_with(config, options).await
 }
 
 /// Runs a test on a back end, if this machine has it.

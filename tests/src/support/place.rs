@@ -6,11 +6,11 @@ use kraftlog::bare_log::{DirError, MetadataDir, OpenError};
 use kraftlog::{LogConfig, MetadataLog, OpenReport};
 use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
 use kraftlog_io::{BackendReport, Disk, Rt};
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::future::Future;
 use std::path::{Path, PathBuf};
 use std::pin::Pin;
-use std::rc::Rc;
+use std::rc::{Rc, Weak};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -35,6 +35,19 @@ pub(super) enum Ground {
     Sim(Machine),
 }
 
+thread_local! {
+    /// What the places of this thread are on, the newest last.
+    static GROUNDS: RefCell<Vec<Weak<Ground>>> = const { RefCell::new(Vec::new()) };
+}
+
+/// Runs a future to its end, as [`Place::run`] of the newest place of this thread does. Without a place, it blocks the thread.
+pub fn wait<T>(future: impl Future<Output = T>) -> T {
+    match GROUNDS.with_borrow(|grounds| grounds.iter().rev().find_map(Weak::upgrade)).as_deref() {
+        Some(Ground::Sim(machine)) => machine.block_on(future),
+        _ => kraftlog_io::rt::block_on(future),
+    }
+}
+
 impl Place {
     pub fn new(way: Way) -> Place {
         let temporary = tempfile::tempdir().expect("a temporary directory");
@@ -52,6 +65,7 @@ impl Place {
     fn on(ground: Ground, rt: Arc<dyn Rt>, backend: BackendReport, root: &Path) -> Place {
         let dir = root.join("node");
         let place = Place { rt, backend, dir, ground: Rc::new(ground), count: Rc::default() };
+        GROUNDS.with_borrow_mut(|grounds| grounds.push(Rc::downgrade(&place.ground)));
         place.make_dir(&place.dir);
         place
     }

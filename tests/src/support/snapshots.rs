@@ -1,5 +1,6 @@
 //! Logs with committed records, for the tests of snapshots and replay.
 
+use super::wait;
 use crate::support::{Place, voters};
 use kraftlog::snapshot::{Head, SnapshotEncoder, SnapshotWriteError};
 use kraftlog::{Epoch, MetadataLog, Offset, SnapshotId};
@@ -13,7 +14,7 @@ pub fn numbered(number: u16) -> Vec<u8> {
 /// A log in epoch 1 with `batches` batches of two records each, all durable and committed.
 pub fn lived(place: &Place, batches: u16) -> MetadataLog {
     let (log, _) = place.open();
-    log.initialize_leader_epoch_blocking(Epoch(1)).unwrap();
+    wait(log.initialize_leader_epoch(Epoch(1))).unwrap();
     for batch in 0..batches {
         let records = [numbered(2 * batch), numbered(2 * batch + 1)];
         log.append_records(Epoch(1), records).unwrap().durable_blocking().unwrap();

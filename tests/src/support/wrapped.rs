@@ -221,9 +221,6 @@ impl<W: Fn(&str, LaneFn) -> Result<LaneFn> + Send + Sync> Rt for WrappedRt<W> {
     fn spawn_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
         self.inner.spawn_lane(name, dir, until_injected_panic((self.wrap)(name, lane)?))
     }
-    fn spawn_shared_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
-        self.inner.spawn_shared_lane(name, dir, until_injected_panic((self.wrap)(name, lane)?))
-    }
     fn spawn_busy_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
         self.inner.spawn_busy_lane(name, dir, until_injected_panic((self.wrap)(name, lane)?))
     }

@@ -11,9 +11,10 @@ use kraftlog::bare_log::{Isolation, MetadataDir, Replayed, Ticket};
 use kraftlog::codecs::metadata::{BeginTransactionRecord, EndTransactionRecord, MetadataRecord};
 use kraftlog::io::Op;
 use kraftlog::io::sim::{FileSystem, Latency, Machine, SimDisk};
-use kraftlog::node::{Node, NodeConfig, StartOptions};
+use kraftlog::node::{NodeConfig, StartOptions};
 use kraftlog::quorum::{Event, Member};
 use kraftlog::{Epoch, LogConfig, MetadataLog, NodeId, Offset, OpenReport, SnapshotId};
+use kraftlog_tests::support::start_node;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -303,7 +304,7 @@ fn a_subscription_does_not_keep_a_transaction_in_memory() {
             NodeConfig::builder(NodeId(1), DIR).broker().bootstrap_server("host", 9093).build().unwrap();
         let mut options = StartOptions::default();
         options.cluster_id = Some("cluster".to_owned());
-        let node = Node::start_with_rt(config, options, machine.rt(), machine.backend()).await.unwrap();
+        let node = start_node(config.clone(), options, machine.rt(), machine.backend()).await.unwrap();
 
         let (log, _) = MetadataLog::open(node.metadata_dir(), LogConfig::default()).await.unwrap();
         log.initialize_leader_epoch(Epoch(1)).await.unwrap();
@@ -314,7 +315,9 @@ fn a_subscription_does_not_keep_a_transaction_in_memory() {
         let _ = log.append_records(Epoch(1), marker(EndTransactionRecord::default().into())).unwrap();
         log.close().await.unwrap();
 
-        let member = Member::open(&node, node.log_config()).await.unwrap();
+        drop(node);
+
+        let member = Member::builder(config).runtime(machine.rt(), machine.backend()).start().await.unwrap();
         member
             .loader()
             .wait_for(member.unchecked_log().update_high_watermark(member.ends().end))

@@ -13,6 +13,7 @@ use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::partition_metadata::PartitionMetadata;
 use kraftlog_codecs::quorum::QuorumState;
 use kraftlog_io::BackendChoice;
+use kraftlog_io::rt::block_on;
 use kraftlog_tests::fixtures::{PART_DIR, capture};
 use std::collections::BTreeMap;
 
@@ -265,7 +266,8 @@ fn every_line_of_the_state_file_is_described() {
     let example = example.split("```").next().expect("a split has a first part");
 
     let dir = capture("quorum-4.4.0/c1-killed-with-uncommitted-tail").unpack();
-    let opened = MetadataDir::open_blocking(dir.dir(), BackendChoice::Portable).expect("the directory opens");
+    let opened =
+        block_on(MetadataDir::open(dir.dir(), BackendChoice::Portable)).expect("the directory opens");
     let (log, _report) = MetadataLog::open_blocking(opened, LogConfig::default()).expect("the log opens");
     log.close_blocking().expect("the log closes");
     let written =

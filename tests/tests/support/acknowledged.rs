@@ -9,6 +9,7 @@ use super::{chain, open};
 use kraftlog::bare_log::Isolation;
 use kraftlog::codecs::batch::Batches;
 use kraftlog::codecs::metadata::{MetadataRecord, TopicRecord};
+use kraftlog::io::rt::block_on;
 use kraftlog::{MetadataLog, Offset, OpenReport, SnapshotId, snapshot};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -105,20 +106,22 @@ impl Acknowledged {
         for (offset, name) in &found {
             assert!(!self.refused.contains(name), "{name} was refused and is at {offset}; {context}");
         }
-        let part = log.path().join("__cluster_metadata-0");
         for id in &self.frozen {
             let known = log.snapshots().iter().any(|(known, _)| known == id);
             assert!(known, "checkpoint {id} was acknowledged, but the log does not list it; {context}");
         }
         // Every checkpoint is complete, also one that was not acknowledged.
-        for entry in std::fs::read_dir(&part).expect("the part directory").flatten() {
+        let any_snapshot = log.snapshot_path(SnapshotId::ZERO);
+        for entry in
+            std::fs::read_dir(any_snapshot.parent().expect("a folder")).expect("the part directory").flatten()
+        {
             let file = entry.path();
             if file.extension().is_some_and(|extension| extension == "checkpoint") {
                 snapshot::verify_file(&file)
                     .unwrap_or_else(|error| panic!("{}: {}; {context}", file.display(), chain(&error)));
             }
         }
-        let vote = log.quorum_state().read_blocking().expect("the vote can be read");
+        let vote = block_on(log.quorum_state().read()).expect("the vote can be read");
         let vote = vote.map_or(0, |vote| vote.leader_epoch);
         assert!(vote >= self.vote, "vote {} was acknowledged, but the log has {vote}; {context}", self.vote);
     }
@@ -129,8 +132,7 @@ fn names(log: &MetadataLog, context: &str) -> BTreeMap<i64, String> {
     let mut found = BTreeMap::new();
     let mut next = log.start_offset();
     while next < log.end_offset() {
-        let fetched = log
-            .read_blocking(next, Isolation::Uncommitted, 1 << 20)
+        let fetched = block_on(log.read(next, Isolation::Uncommitted, 1 << 20))
             .unwrap_or_else(|error| panic!("offset {next} cannot be read: {}; {context}", chain(&error)));
         for (_, batch) in Batches::new(&fetched.bytes) {
             let batch = batch.expect("a complete batch");

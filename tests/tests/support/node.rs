@@ -8,6 +8,7 @@ use super::Way;
 use super::acknowledged::record;
 use super::{chain, open};
 use kraftlog::codecs::quorum::{QuorumState, VersionData};
+use kraftlog::io::rt::block_on;
 use kraftlog::snapshot::SnapshotWriteError;
 use kraftlog::{Epoch, ErrorKind, MetadataLog, SnapshotId};
 use std::io::Write;
@@ -64,7 +65,7 @@ fn live_once(dir: &Path, way: Way) {
     let voted = vote(&log);
     let epoch = Epoch(log.last_epoch().0.max(voted) + EPOCHS_APART);
     write_vote(&log, voted + 1);
-    log.initialize_leader_epoch_blocking(epoch).expect("a new epoch begins");
+    block_on(log.initialize_leader_epoch(epoch)).expect("a new epoch begins");
     let ended = AtomicBool::new(false);
     std::thread::scope(|scope| {
         for writer in 0..WRITERS {
@@ -84,14 +85,14 @@ fn live_once(dir: &Path, way: Way) {
 }
 
 fn vote(log: &MetadataLog) -> i32 {
-    let vote = log.quorum_state().read_blocking().expect("the vote can be read");
+    let vote = block_on(log.quorum_state().read()).expect("the vote can be read");
     vote.map_or(0, |vote| vote.leader_epoch)
 }
 
 fn write_vote(log: &MetadataLog, epoch: i32) {
     let vote =
         QuorumState { leader_id: Some(1), leader_epoch: epoch, voted: None, version_data: VersionData::V1 };
-    log.quorum_state().write_blocking(&vote).expect("the vote is written");
+    block_on(log.quorum_state().write(&vote)).expect("the vote is written");
     say(&format!("vote {epoch}"));
 }
 

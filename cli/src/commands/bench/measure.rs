@@ -6,6 +6,7 @@ use kraftlog_codecs::quorum::{QuorumState, VersionData};
 use kraftlog_core::bare_log::MetadataDir;
 use kraftlog_core::{Epoch, LogConfig, MetadataLog};
 use kraftlog_io::BackendChoice;
+use kraftlog_io::rt::block_on;
 use std::error::Error;
 use std::fs::{File, OpenOptions};
 use std::os::unix::fs::FileExt;
@@ -65,9 +66,9 @@ impl std::fmt::Display for Latencies {
 pub(crate) fn measure(dir: &Path, time: Duration) -> Result<Measured> {
     let log_dir = dir.join("log");
     std::fs::create_dir(&log_dir)?;
-    let home = MetadataDir::open_blocking(&log_dir, BackendChoice::Auto)?;
+    let home = block_on(MetadataDir::open(&log_dir, BackendChoice::Auto))?;
     let (log, report) = MetadataLog::open_blocking(home, LogConfig::default())?;
-    log.initialize_leader_epoch_blocking(EPOCH)?;
+    block_on(log.initialize_leader_epoch(EPOCH))?;
     let plain_file = OpenOptions::new().write(true).create_new(true).open(dir.join("plain"))?;
     let (append, plain) = one_client(&log, &plain_file, time / 2)?;
     let per_second = many_clients(&log, time / 2)?;
@@ -143,7 +144,7 @@ fn votes(log: &MetadataLog) -> Result<Latencies> {
     for leader_epoch in 2..52 {
         let state = QuorumState { leader_id: None, leader_epoch, voted: None, version_data: VersionData::V1 };
         let begun = rt.monotonic();
-        log.quorum_state().write_blocking(&state)?;
+        block_on(log.quorum_state().write(&state))?;
         all.push(rt.monotonic().saturating_sub(begun));
     }
     Ok(Latencies::of(all))

@@ -106,7 +106,7 @@ pub(crate) fn for_each_batch(member: &Member, mut visit: impl FnMut(Batch<'_>) -
     let log = member.unchecked_log();
     let mut next = log.start_offset();
     while next < log.end_offset() {
-        let fetched = log.read_blocking(next, Isolation::Uncommitted, READ_BYTES)?;
+        let fetched = block_on(log.read(next, Isolation::Uncommitted, READ_BYTES))?;
         for (_, batch) in Batches::new(&fetched.bytes) {
             visit(batch?)?;
         }

@@ -7,6 +7,7 @@ use super::statements::{Report, Statements, list};
 use kraftlog_core::bare_log::{MetadataDir, OpenError, Role};
 use kraftlog_core::{LogConfig, MetadataLog, NodeId, Voter, VoterSet};
 use kraftlog_io::BackendChoice;
+use kraftlog_io::rt::block_on;
 use serde_json::Value;
 use std::path::Path;
 
@@ -38,7 +39,7 @@ pub(super) fn as_voter(round: &mut Round<'_>, dir: &Dir, mut config: LogConfig) 
     dir.write(Path::new(&path));
     config.role = Role::Voter;
 
-    let locked = MetadataDir::open_blocking(Path::new(&path), BackendChoice::Portable).unwrap();
+    let locked = block_on(MetadataDir::open(Path::new(&path), BackendChoice::Portable)).unwrap();
     let opened = MetadataLog::open_blocking(locked, config);
     round.transcript += &match &opened {
         Ok((_, report)) => format!("a voter opens {report}\n\n"),

@@ -15,6 +15,7 @@ use kraftlog_core::bare_log::MetadataDir;
 use kraftlog_core::{LogConfig, MetadataLog};
 use kraftlog_image::Acl;
 use kraftlog_io::BackendChoice;
+use kraftlog_io::rt::block_on;
 use serde_json::Value;
 
 /// Each is an offset with its position in the segment.
@@ -136,7 +137,7 @@ fn a_later_retention_also_counts_if_only_the_committed_end_shows_the_truncation(
     let cluster = truncated_and_continued(THREE_VOTERS);
     cluster.run("verify 1 backup").expect(0, "after an election this is normal");
 
-    let dir = MetadataDir::open_blocking(&cluster.0.path("backup"), BackendChoice::Portable).unwrap();
+    let dir = block_on(MetadataDir::open(&cluster.0.path("backup"), BackendChoice::Portable)).unwrap();
     let (log, _) = MetadataLog::open_blocking(dir, LogConfig::default()).unwrap();
     log.update_high_watermark(log.end_offset());
     log.close_blocking().unwrap();

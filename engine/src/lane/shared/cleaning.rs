@@ -1,11 +1,11 @@
-//! The queue of the cleaning lane, and its last failure.
+//! The queue of the cleaning lane, and the count of its failures.
 
 use crate::sync::Mutex;
 use crate::sync::oneshot::Sender;
 use crate::sync::queue::Queue;
 use crate::sync::running::start_once;
 use crate::values::ids::{Offset, SnapshotId};
-use crate::values::outcome::delete::{CleaningFailure, DeleteError};
+use crate::values::outcome::delete::DeleteError;
 use crate::values::target::target;
 use kraftlog_io::IoError;
 
@@ -22,20 +22,17 @@ pub(crate) struct CleanOp {
 pub(crate) struct Cleaning {
     queue: Queue<CleanOp>,
     started: Mutex<bool>,
-    failure: Mutex<Option<CleaningFailure>>,
+    /// Since the last success.
+    failures: Mutex<u32>,
 }
 
 impl Cleaning {
     pub(crate) fn new() -> Cleaning {
-        Cleaning { queue: Queue::new(()), started: Mutex::new(false), failure: Mutex::new(None) }
+        Cleaning { queue: Queue::new(()), started: Mutex::new(false), failures: Mutex::new(0) }
     }
 
     pub(crate) fn queue(&self) -> &Queue<CleanOp> {
         &self.queue
-    }
-
-    pub(crate) fn failure(&self) -> Option<CleaningFailure> {
-        self.failure.lock().clone()
     }
 
     /// Starts the lane with `spawn`, unless it was started.
@@ -44,13 +41,10 @@ impl Cleaning {
     }
 
     pub(crate) fn ended(&self, cleaned: &Result<Offset, DeleteError>) {
-        let mut failure = self.failure.lock();
-        let Err(cause) = cleaned else {
-            *failure = None;
-            return;
-        };
-        let count = failure.as_ref().map_or(0, |failure| failure.count).saturating_add(1);
-        *failure = Some(CleaningFailure { count, cause: cause.clone() });
+        let mut failures = self.failures.lock();
+        *failures = if cleaned.is_ok() { 0 } else { failures.saturating_add(1) };
+        let (Err(cause), count) = (cleaned, *failures) else { return };
+
         let source = std::error::Error::source(cause).map(ToString::to_string).unwrap_or_default();
         if count < FAILURES_MAX {
             tracing::warn!(target: target!(), %cause, source, count, "old records were not removed; the next cleaning tries again");

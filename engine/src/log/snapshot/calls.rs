@@ -145,17 +145,6 @@ impl MetadataLog {
         }
     }
 
-    /// As [`open_snapshot`](MetadataLog::open_snapshot), blocking this thread.
-    ///
-    /// # Errors
-    /// Those of [`open_snapshot`](MetadataLog::open_snapshot).
-    ///
-    /// # Panics
-    /// Inside an async context, if the runtime can detect it.
-    pub fn open_snapshot_blocking(&self, id: SnapshotId) -> Result<SnapshotReader, SnapshotError> {
-        block_on(&*self.shared().rt, self.open_snapshot(id))
-    }
-
     /// Reads up to `bytes_max` bytes, and at most 8 MiB, of a snapshot file from `position` on, for a follower that fetches it.
     /// The position may be inside a batch. For 60 seconds, [`clean`](MetadataLog::clean) does not remove the snapshot, unless
     /// followers have fetched it for an hour although there is a newer one.
@@ -190,22 +179,6 @@ impl MetadataLog {
         shared.snapshots.serve_queue().push(op)?;
         let bytes = shared.answer(read).await??;
         Ok(SnapshotBytes { id, len, position, bytes })
-    }
-
-    /// As [`snapshot_bytes`](MetadataLog::snapshot_bytes), blocking this thread.
-    ///
-    /// # Errors
-    /// Those of [`snapshot_bytes`](MetadataLog::snapshot_bytes).
-    ///
-    /// # Panics
-    /// Inside an async context, if the runtime can detect it.
-    pub fn snapshot_bytes_blocking(
-        &self,
-        id: SnapshotId,
-        position: u64,
-        bytes_max: usize,
-    ) -> Result<SnapshotBytes, SnapshotError> {
-        block_on(&*self.shared().rt, self.snapshot_bytes(id, position, bytes_max))
     }
 
     /// Checks the id against the log. Returns the header of the snapshot, and what its records must include.

@@ -12,7 +12,6 @@ use crate::lane::shared::order::Hold;
 use crate::lane::shared::received::check_received;
 use crate::lane::shared::snapshot_ops::{BulkOp, WriterId};
 use crate::log::handle::MetadataLog;
-use crate::sync::blocking::block_on;
 use crate::sync::oneshot::{Receiver, oneshot};
 use crate::values::ids::{Epoch, Leader, Offset, SnapshotId};
 use crate::values::snapshot::fault::SnapshotError;
@@ -22,7 +21,6 @@ use crate::values::snapshot::write_error::SnapshotWriteError;
 use crate::values::target::target;
 use bytes::Bytes;
 use std::fmt;
-use std::sync::Arc;
 
 /// A log that continues after a snapshot needs offsets for at least one batch.
 const OFFSETS_AFTER_MIN: i64 = 1 << 31;
@@ -103,21 +101,6 @@ impl MetadataLog {
         };
         read.await.is_ok() || snapshots.len_of(id).is_some()
     }
-
-    /// As [`store_snapshot`](MetadataLog::store_snapshot), blocking this thread.
-    ///
-    /// # Errors
-    /// Those of [`store_snapshot`](MetadataLog::store_snapshot).
-    ///
-    /// # Panics
-    /// Inside an async context, if the runtime can detect it.
-    pub fn store_snapshot_blocking(
-        &self,
-        id: SnapshotId,
-        leader: Leader,
-    ) -> Result<SnapshotReceiver, SnapshotReceiveError> {
-        block_on(&*self.shared().rt, self.store_snapshot(id, leader))
-    }
 }
 
 impl SnapshotReceiver {
@@ -159,22 +142,6 @@ impl SnapshotReceiver {
         Ok(())
     }
 
-    /// As [`write`](Self::write), blocking this thread.
-    ///
-    /// # Errors
-    /// Those of [`write`](Self::write).
-    ///
-    /// # Panics
-    /// Inside an async context, if the runtime can detect it.
-    pub fn write_blocking(
-        &mut self,
-        leader: Leader,
-        part: SnapshotBytes,
-    ) -> Result<(), SnapshotReceiveError> {
-        let rt = Arc::clone(&self.log.shared().rt);
-        block_on(&*rt, self.write(leader, part))
-    }
-
     /// As [`write`](Self::write), for a caller that does not know the length of the file. The parts must come in order, and an
     /// empty one does nothing. Call [`finish`](Self::finish) after the last part: it refuses a file that does not end with its footer
     /// as damaged. [`is_complete`](Self::is_complete) stays false.
@@ -196,23 +163,6 @@ impl SnapshotReceiver {
         }
 
         self.send(bytes).await
-    }
-
-    /// As [`write_at`](Self::write_at), blocking this thread.
-    ///
-    /// # Errors
-    /// Those of [`write`](Self::write).
-    ///
-    /// # Panics
-    /// Inside an async context, if the runtime can detect it.
-    pub fn write_at_blocking(
-        &mut self,
-        leader: Leader,
-        position: u64,
-        bytes: Bytes,
-    ) -> Result<(), SnapshotReceiveError> {
-        let rt = Arc::clone(&self.log.shared().rt);
-        block_on(&*rt, self.write_at(leader, position, bytes))
     }
 
     /// Verifies the complete file, publishes it, and replaces the log by it if it is ahead of the log.
@@ -243,18 +193,6 @@ impl SnapshotReceiver {
         shared.snapshots.bulk_queue().push(store)?;
         self.is_handed_over = true;
         shared.answer(stored).await?
-    }
-
-    /// As [`finish`](Self::finish), blocking this thread.
-    ///
-    /// # Errors
-    /// Those of [`finish`](Self::finish).
-    ///
-    /// # Panics
-    /// Inside an async context, if the runtime can detect it.
-    pub fn finish_blocking(self) -> Result<StoredSnapshot, SnapshotReceiveError> {
-        let rt = Arc::clone(&self.log.shared().rt);
-        block_on(&*rt, self.finish())
     }
 
     /// Refuses a part that does not continue this transfer.

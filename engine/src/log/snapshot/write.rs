@@ -187,18 +187,6 @@ impl SnapshotWriter {
         Ok(())
     }
 
-    /// As [`append_batch`](Self::append_batch), blocking this thread.
-    ///
-    /// # Errors
-    /// Those of [`append_batch`](Self::append_batch).
-    ///
-    /// # Panics
-    /// Inside an async context, if the runtime can detect it.
-    pub fn append_batch_blocking(&mut self, batch: Vec<u8>) -> Result<(), SnapshotWriteError> {
-        let rt = Arc::clone(&self.log.shared().rt);
-        block_on(&*rt, self.append_batch(batch))
-    }
-
     /// Writes the footer, verifies the file, and publishes it under its name.
     ///
     /// On return, the bytes and the name are durable, the file is read-only, and the log lists the snapshot.

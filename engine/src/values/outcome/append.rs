@@ -176,7 +176,7 @@ pub enum AppendError {
     },
     /// Too many bytes are queued.
     #[error(
-        "{waiting} bytes wait for the disk, the limit is {limit}; wait with `reserve`, or with `room` of a `Leadership`, or try again later"
+        "{waiting} bytes wait for the disk, the limit is {limit}; wait with `append_records_when_possible`, or with `room` of a `Leadership`, or try again later"
     )]
     QueueFull {
         /// Bytes that are queued.

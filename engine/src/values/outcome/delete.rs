@@ -105,15 +105,5 @@ impl From<QueueClosed> for DeleteError {
     }
 }
 
-/// Why cleaning fails.
-#[derive(Debug, Clone)]
-#[non_exhaustive]
-pub struct CleaningFailure {
-    /// Number of failures since the last success.
-    pub count: u32,
-    /// The last one.
-    pub cause: DeleteError,
-}
-
 /// A snapshot stays for this time after a follower has fetched a part of it.
 pub(crate) const FETCHED_WITHIN: Duration = Duration::from_secs(60);

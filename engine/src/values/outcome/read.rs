@@ -40,10 +40,10 @@ impl Fetched {
     /// allocates nothing. A batch or a record that is not as KRaft writes it is an error.
     ///
     /// ```
-    /// # fn print(log: &kraftlog::MetadataLog) -> Result<(), Box<dyn std::error::Error>> {
+    /// # async fn print(log: &kraftlog::MetadataLog) -> Result<(), Box<dyn std::error::Error>> {
     /// use kraftlog::{bare_log::Isolation, codecs::metadata::MetadataRecord};
     ///
-    /// for record in log.read_blocking(log.start_offset(), Isolation::Committed, 1 << 20)?.records() {
+    /// for record in log.read(log.start_offset(), Isolation::Committed, 1 << 20).await?.records() {
     ///     println!("{:?}", MetadataRecord::decode(record?.payload())?.record);
     /// }
     /// # Ok(())

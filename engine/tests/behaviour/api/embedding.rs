@@ -1,7 +1,7 @@
 //! What a program that embeds the crate needs beside the log: futures that it can spawn, and the records of a read.
 
 use crate::support::snapshots::{numbered, snapshot_file};
-use crate::support::{NO_OP, append_from_leader, batch, voters_batch};
+use crate::support::{NO_OP, append_from_leader, batch, voters_batch, wait};
 use kraftlog::bare_log::{Isolation, MetadataDir, Replayed};
 use kraftlog::bootstrap::Bootstrap;
 use kraftlog::codecs::batch::{Attributes, Batch, CRC_FROM, HEADER_BYTES, LENGTH_OVERHEAD};
@@ -73,7 +73,7 @@ on_every_backend! {
     fn a_read_has_one_iterator_over_its_metadata_records(place: &Place) {
         let (log, _) = place.open();
         place.run(append_from_leader(&log, 1, [batch(0, 1, 2), voters_batch(2, 1, 7), batch(4, 1, 1)].concat()));
-        let mut read = log.read_blocking(Offset(0), Isolation::Uncommitted, 1 << 20).unwrap();
+        let mut read = wait(log.read(Offset(0), Isolation::Uncommitted, 1 << 20)).unwrap();
         assert_eq!(read.records().map(|record| record.unwrap().offset).collect::<Vec<_>>(), [0, 1, 4]);
         read.bytes = Bytes::copy_from_slice(&read.bytes[..read.bytes.len() - 1]);
         assert_eq!(read.records().last(), Some(Err(DecodeError::Truncated)));

@@ -19,7 +19,6 @@ const CALLS: &[(&str, &str)] = &[
     ("append_records_when_possible", "ok Closed BadRecord WrongEpoch"),
     ("append_records_after", "ok Closed BadRecord OtherEnd WrongEpoch"),
     ("append_as_leader", "ok Closed BadRecord QueueFull WrongEpoch"),
-    ("try_append", "ok dropped Closed BadRecord WrongEpoch"),
     ("append_and_wait", "ok Closed BadRecord NoSpace WrongEpoch"),
     ("append_at", "ok Closed Gap Overlap"),
     ("ticket.durable", "ok dropped EarlierFailed NoSpace"),

@@ -50,23 +50,15 @@ impl Caller<'_> {
 
         let (log, arguments) = (&self.log, (epoch, serial));
         let stored = self.ledger().election.epoch;
-        let outcome = match self.below(7) {
+        let outcome = match self.below(6) {
             0 => self.call("append_records", arguments, async { log.append_records(epoch, records) }).await,
             1 => self.call("append_as_leader", arguments, async { log.append_as_leader(epoch, batch) }).await,
             2 => {
                 let appending = log.append_records_when_possible(epoch, records);
                 self.call("append_records_when_possible", arguments, appending).await
             }
-            3 => {
-                let appending = async {
-                    let permit = log.reserve(self.below(2 * batch.len())).await;
-                    self.pause().await;
-                    log.try_append(permit, epoch, batch)
-                };
-                self.call("try_append", arguments, appending).await
-            }
-            4 => return self.append_and_wait(epoch, serial, batch).await,
-            5 => return self.append_at(serial, batch).await,
+            3 => return self.append_and_wait(epoch, serial, batch).await,
+            4 => return self.append_at(serial, batch).await,
             _ => {
                 let end = self.ledger().series.last.map_or(log.end_offset(), |(_, end)| end);
                 self.call("append_records_after", arguments, log.append_records_after(epoch, end, records))

@@ -56,9 +56,8 @@ impl Caller<'_> {
     pub(super) fn look(&self) {
         let (log, offset, epoch) = (&self.log, self.any_offset(), self.any_epoch());
         let _ = (log.validate(offset, epoch), log.end_offset_for_epoch(epoch), log.last_epoch());
-        let _ = (log.voters(), log.voters_at(offset), log.kraft_version(), log.kraft_version_at(offset));
-        let _ =
-            (log.earliest_snapshot(), log.snapshot_due(), log.cleaning_failure(), log.metrics().counters());
+        let _ = (log.voters(), log.voters_at(offset), log.kraft_version());
+        let _ = (log.earliest_snapshot(), log.snapshot_due(), log.metrics().counters());
 
         let (known, committed) =
             (log.committed_end().max(log.high_watermark()), self.quorum().committed.end());

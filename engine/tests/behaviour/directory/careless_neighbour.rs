@@ -5,7 +5,7 @@
 //! enough if the directory is still the same: then the next open must not accept a log without these records either.
 
 use crate::support::snapshots::{commit_and_snapshot, numbered};
-use crate::support::{Place, Way, chain, run_on, seeds};
+use crate::support::{Place, Way, chain, run_on, seeds, wait};
 use fastrand::Rng;
 use kraftlog::bare_log::Isolation;
 use kraftlog::{Epoch, ErrorKind, LogConfig, MetadataLog, NodeId, Offset, Preallocation, SnapshotId};
@@ -132,7 +132,7 @@ fn first_missing(log: &MetadataLog, acknowledged: Offset) -> Option<Offset> {
     let mut next = log.start_offset();
     while next < acknowledged {
         let fetched =
-            log.read_blocking(next, Isolation::Uncommitted, 1 << 20).ok().filter(|read| read.next > next);
+            wait(log.read(next, Isolation::Uncommitted, 1 << 20)).ok().filter(|read| read.next > next);
         let Some(fetched) = fetched else { return Some(next) };
         for record in fetched.records().map(Result::unwrap) {
             assert_eq!(record.payload(), numbered(record.offset.try_into().unwrap()));
@@ -146,8 +146,8 @@ fn one_round(place: &Place, seed: u64) -> Outcome {
     let mut rng = Rng::with_seed(seed);
     let config = random_config(&mut rng);
     let log = place.open_with(config.clone()).0;
-    log.follow_blocking(Epoch(0), NodeId(1)).unwrap();
-    log.initialize_leader_epoch_blocking(EPOCH).unwrap();
+    wait(log.follow(Epoch(0), NodeId(1))).unwrap();
+    wait(log.initialize_leader_epoch(EPOCH)).unwrap();
 
     let mut acknowledged = Offset::ZERO;
     for _ in 0..rng.u8(1..40) {
@@ -156,7 +156,7 @@ fn one_round(place: &Place, seed: u64) -> Outcome {
     if rng.u8(..3) == 0 {
         let id = SnapshotId { end_offset: acknowledged, epoch: EPOCH };
         place.run(commit_and_snapshot(&log, id));
-        log.delete_before_blocking(id).unwrap();
+        wait(log.delete_before(id)).unwrap();
     }
 
     let deed =
@@ -181,7 +181,7 @@ fn one_round(place: &Place, seed: u64) -> Outcome {
 
     // A kill leaves the files as they are now.
     let found = if is_killed { place.another() } else { place.at(path.to_path_buf()) };
-    let mut is_fenced = log.flush_blocking().is_err();
+    let mut is_fenced = wait(log.flush()).is_err();
     if is_killed {
         copy_tree(path, found.path());
     }

@@ -2,7 +2,7 @@
 
 use crate::support::follower::id;
 use crate::support::snapshots::{commit_and_snapshot, lived};
-use crate::support::{chain, lead};
+use crate::support::{chain, lead, wait};
 use kraftlog::Offset;
 use kraftlog::bare_log::Isolation;
 
@@ -21,7 +21,7 @@ on_every_backend! {
         }
         let (log, _) = place.open();
         assert_eq!(log.snapshots(), snapshots);
-        assert_eq!(log.read_blocking(Offset(0), Isolation::Uncommitted, 1 << 20).unwrap().bytes, records);
+        assert_eq!(wait(log.read(Offset(0), Isolation::Uncommitted, 1 << 20)).unwrap().bytes, records);
         lead(&log, 2, 1);
         log.close_blocking().unwrap();
         let target = std::fs::read_link(place.segment(0)).unwrap();

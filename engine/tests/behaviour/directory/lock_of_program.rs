@@ -1,6 +1,6 @@
 //! A log in a directory that the embedding program has locked.
 
-use crate::support::lead;
+use crate::support::{lead, wait};
 use kraftlog::bare_log::MetadataDir;
 use kraftlog::{ErrorKind, LogConfig, MetadataLog, Offset};
 use kraftlog_io::lock::LOCK_FILE;
@@ -19,7 +19,7 @@ fn a_log_opens_once_at_a_time_under_the_lock_of_the_program() {
         lead(&log, epoch, 1);
         assert_eq!(log.end_offset(), Offset(epoch.into()));
 
-        let second = MetadataDir::open_blocking(home.path(), BackendChoice::Auto);
+        let second = wait(MetadataDir::open(home.path(), BackendChoice::Auto));
         assert_eq!(second.err().map(|error| error.kind()), Some(ErrorKind::Locked));
 
         log.close_blocking().unwrap();

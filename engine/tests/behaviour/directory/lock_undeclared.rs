@@ -2,7 +2,7 @@
 
 #![cfg(target_os = "linux")]
 
-use crate::support::broker_config;
+use crate::support::{broker_config, wait};
 use kraftlog::ErrorKind;
 use kraftlog::bare_log::MetadataDir;
 use kraftlog::node::Node;
@@ -51,7 +51,7 @@ fn is_refused_until_released(dir: &Path, take: impl Fn() -> Result<(), ErrorKind
 #[test]
 fn an_open_is_refused_and_the_lock_of_the_program_stays() {
     let home = tempfile::tempdir().unwrap();
-    let open = || MetadataDir::open_blocking(home.path(), BackendChoice::Portable);
+    let open = || wait(MetadataDir::open(home.path(), BackendChoice::Portable));
 
     is_refused_until_released(home.path(), || open().map(drop).map_err(|error| error.kind()));
 }

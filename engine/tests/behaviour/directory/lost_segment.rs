@@ -2,7 +2,7 @@
 
 use crate::support::follower::leader;
 use crate::support::sim_node::{machine, part, try_open};
-use crate::support::{Place, append, batch, chain, lead};
+use crate::support::{Place, append, batch, chain, lead, wait};
 use kraftlog::bare_log::{OpenError, VoteOutcome};
 use kraftlog::{
     Bytes, Epoch, EpochEnd, ErrorKind, FetchAnswer, LogConfig, MetadataLog, NodeId, Offset, Preallocation,
@@ -50,7 +50,7 @@ on_every_backend! {
             lead(&log, 1, 3);
             if call == 1 {
                 // The repeated vote needs no write.
-                assert_eq!(log.vote_blocking(Epoch(2), candidate, ahead).unwrap(), VoteOutcome::Granted);
+                assert_eq!(wait(log.vote(Epoch(2), candidate, ahead)).unwrap(), VoteOutcome::Granted);
             }
             place.remove(&place.segment(0));
 
@@ -61,9 +61,9 @@ on_every_backend! {
                 }};
             }
             match call {
-                0 | 1 => check!(log.vote_blocking(Epoch(2), candidate, ahead)),
-                2 => check!(log.follow_blocking(Epoch(2), NodeId(2))),
-                3 => check!(log.initialize_leader_epoch_blocking(Epoch(2))),
+                0 | 1 => check!(wait(log.vote(Epoch(2), candidate, ahead))),
+                2 => check!(wait(log.follow(Epoch(2), NodeId(2)))),
+                3 => check!(wait(log.initialize_leader_epoch(Epoch(2)))),
                 4 => check!(log.close_blocking()),
                 _ => assert_append_is_fenced(&place, &log),
             }
@@ -148,12 +148,12 @@ on_every_backend! {
         log.close_blocking().unwrap();
 
         let log = place.open().0;
-        log.follow_blocking(Epoch(2), NodeId(2)).unwrap();
+        wait(log.follow(Epoch(2), NodeId(2))).unwrap();
         place.patch(&place.segment(0), place.read_segment(0).len() - 20, &[0; 20]);
-        assert_eq!(log.follow_blocking(Epoch(3), NodeId(2)).unwrap_err().kind(), ErrorKind::Fenced);
+        assert_eq!(wait(log.follow(Epoch(3), NodeId(2))).unwrap_err().kind(), ErrorKind::Fenced);
 
         let nothing = FetchAnswer::Records { bytes: Bytes::new(), high_watermark: Offset(0) };
-        let refused = log.apply_fetch_blocking(leader(2), log.position(), nothing).unwrap_err();
+        let refused = wait(log.apply_fetch(leader(2), log.position(), nothing)).unwrap_err();
         assert_fenced(place, refused.kind(), &refused);
     }
 
@@ -171,7 +171,7 @@ on_every_backend! {
             }
 
             let before = place.names(&place.part());
-            assert_eq!(log.initialize_leader_epoch_blocking(Epoch(2)).unwrap_err().kind(), ErrorKind::Fenced);
+            assert_eq!(wait(log.initialize_leader_epoch(Epoch(2))).unwrap_err().kind(), ErrorKind::Fenced);
             assert_eq!(place.names(&place.part()), before);
         }
     }
@@ -194,18 +194,18 @@ on_every_backend! {
         for (is_removed, is_repeated) in [(false, false), (false, true), (true, false), (true, true)] {
             let place = place.another();
             let (log, file) = (place.open().0, place.part().join(names::QUORUM_STATE));
-            log.follow_blocking(Epoch(4), NodeId(2)).unwrap();
+            wait(log.follow(Epoch(4), NodeId(2))).unwrap();
             let older = place.read(&file);
-            assert_eq!(log.vote_blocking(Epoch(5), first, log.position()).unwrap(), VoteOutcome::Granted);
+            assert_eq!(wait(log.vote(Epoch(5), first, log.position())).unwrap(), VoteOutcome::Granted);
 
             if is_removed { place.remove(&file) } else { place.write(&file, older) }
             if is_repeated {
-                assert_eq!(log.vote_blocking(Epoch(5), first, log.position()).unwrap_err().kind(), ErrorKind::Fenced);
+                assert_eq!(wait(log.vote(Epoch(5), first, log.position())).unwrap_err().kind(), ErrorKind::Fenced);
             }
             assert_eq!(log.close_blocking().unwrap_err().kind(), ErrorKind::Fenced);
 
             let log = place.open().0;
-            assert_eq!(log.vote_blocking(Epoch(5), second, log.position()).unwrap(), VoteOutcome::VotedAlready(NodeId(2)));
+            assert_eq!(wait(log.vote(Epoch(5), second, log.position())).unwrap(), VoteOutcome::VotedAlready(NodeId(2)));
         }
     }
 
@@ -214,18 +214,18 @@ on_every_backend! {
         let [first, second] = [2, 3].map(|id| Vote { id, directory_id: Uuid::ZERO });
         let (log, file) = (place.open().0, place.part().join(names::QUORUM_STATE));
         lead(&log, 1, 5);
-        log.follow_blocking(Epoch(4), NodeId(2)).unwrap();
+        wait(log.follow(Epoch(4), NodeId(2))).unwrap();
         let (older, records) = (place.read(&file), place.read(&place.segment(0)));
-        assert_eq!(log.vote_blocking(Epoch(5), first, log.position()).unwrap(), VoteOutcome::Granted);
+        assert_eq!(wait(log.vote(Epoch(5), first, log.position())).unwrap(), VoteOutcome::Granted);
 
         place.remove(&place.segment(0));
         place.write(&place.segment(0), records);
         place.write(&file, older);
-        assert_eq!(log.vote_blocking(Epoch(6), first, log.position()).unwrap_err().kind(), ErrorKind::Fenced);
+        assert_eq!(wait(log.vote(Epoch(6), first, log.position())).unwrap_err().kind(), ErrorKind::Fenced);
         assert_eq!(log.close_blocking().unwrap_err().kind(), ErrorKind::Fenced);
 
         let log = place.open().0;
-        assert_eq!(log.vote_blocking(Epoch(5), second, log.position()).unwrap(), VoteOutcome::VotedAlready(NodeId(2)));
+        assert_eq!(wait(log.vote(Epoch(5), second, log.position())).unwrap(), VoteOutcome::VotedAlready(NodeId(2)));
     }
 
     fn a_truncated_segment_is_reported_by_the_next_open(place: &Place) {

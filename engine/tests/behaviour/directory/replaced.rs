@@ -1,6 +1,6 @@
 //! The path of an open log leads to another directory: a link was changed, or the directories were renamed.
 
-use crate::support::{batch, broker_config, chain};
+use crate::support::{batch, broker_config, chain, wait};
 use kraftlog::bare_log::MetadataDir;
 use kraftlog::node::{ControllerAnswer, LearnedClusterId, Node};
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
@@ -10,7 +10,7 @@ use std::path::Path;
 
 /// Every few appends need a new segment.
 fn open(dir: &Path) -> MetadataLog {
-    let dir = MetadataDir::open_blocking(dir, BackendChoice::Portable).unwrap();
+    let dir = wait(MetadataDir::open(dir, BackendChoice::Portable)).unwrap();
     let mut config = LogConfig::default();
     config.segment_bytes_max = 300;
     MetadataLog::open_blocking(dir, config).unwrap_or_else(|error| panic!("{}", chain(&error))).0
@@ -27,7 +27,7 @@ fn nodes(root: &Path) -> [std::path::PathBuf; 2] {
         let dir = root.join(name);
         fs::create_dir(&dir).unwrap();
         let log = open(&dir);
-        log.initialize_leader_epoch_blocking(Epoch(1)).unwrap();
+        wait(log.initialize_leader_epoch(Epoch(1))).unwrap();
         assert_eq!(append(&log, 1, records), records);
         log.close_blocking().unwrap();
         dir
@@ -41,7 +41,7 @@ fn a_log_that_was_opened_through_a_link_stays_in_its_directory() {
     let link = root.path().join("current");
     std::os::unix::fs::symlink(&one, &link).unwrap();
     let log = open(&link);
-    log.initialize_leader_epoch_blocking(Epoch(2)).unwrap();
+    wait(log.initialize_leader_epoch(Epoch(2))).unwrap();
     fs::remove_file(&link).unwrap();
     std::os::unix::fs::symlink(&two, &link).unwrap();
     assert_eq!(append(&log, 2, 10), 10);
@@ -55,7 +55,7 @@ fn a_log_whose_directory_was_exchanged_writes_nothing_into_the_new_one() {
     let root = tempfile::tempdir().unwrap();
     let [one, two] = nodes(root.path());
     let log = open(&one);
-    log.initialize_leader_epoch_blocking(Epoch(2)).unwrap();
+    wait(log.initialize_leader_epoch(Epoch(2))).unwrap();
     let away = root.path().join("away");
     fs::rename(&one, &away).unwrap();
     fs::rename(&two, &one).unwrap();

@@ -1,6 +1,6 @@
 //! A directory has at most one open log, also if the caller names it by another path.
 
-use crate::support::{append, lead};
+use crate::support::{append, lead, wait};
 use kraftlog::bare_log::{DirError, MetadataDir, OpenError};
 use kraftlog::{ErrorKind, LogConfig};
 use kraftlog_io::BackendChoice;
@@ -26,7 +26,7 @@ on_every_backend! {
         let link = place.path().with_extension("link");
         std::os::unix::fs::symlink(place.path(), &link).unwrap();
         for name in [place.path(), &link, &place.path().join("../").join(place.path().file_name().unwrap())] {
-            let error = MetadataDir::open_blocking(name, BackendChoice::Portable).err().unwrap();
+            let error = wait(MetadataDir::open(name, BackendChoice::Portable)).err().unwrap();
             assert_eq!(error.kind(), ErrorKind::Locked);
             assert!(matches!(error, DirError::Lock(_)), "{error}");
         }
@@ -40,7 +40,7 @@ on_every_backend! {
 fn the_directory_of_the_log_is_not_opened_as_that_of_the_node() {
     let path = tempfile::tempdir().unwrap().path().join("__cluster_metadata-0");
     fs::create_dir_all(&path).unwrap();
-    let error = MetadataDir::open_blocking(&path, BackendChoice::Portable).err().unwrap();
+    let error = wait(MetadataDir::open(&path, BackendChoice::Portable)).err().unwrap();
     assert!(matches!(error, DirError::OfTheLog { .. }), "{error}");
     assert_eq!(fs::read_dir(&path).unwrap().count(), 0);
     fs::remove_dir_all(path.parent().unwrap()).unwrap();

@@ -2,7 +2,7 @@
 
 use crate::support::faulty::StepFilter;
 use crate::support::wrapped::Step;
-use crate::support::{append, batch, big_batch, lead};
+use crate::support::{append, batch, big_batch, lead, wait};
 use kraftlog::bare_log::{AppendError, Isolation};
 use kraftlog::{Epoch, ErrorKind, LogConfig, Offset, Preallocation};
 use kraftlog_io::Allocate;
@@ -22,7 +22,7 @@ on_every_backend! {
             let mut config = LogConfig::default();
             config.preallocation = preallocation;
             let (log, _) = place.open_with(config);
-            log.initialize_leader_epoch_blocking(Epoch(1)).unwrap();
+            wait(log.initialize_leader_epoch(Epoch(1))).unwrap();
 
             *faults.loses_outcome.lock().unwrap() = Some(is_lost);
             let append = || log.append_as_leader(Epoch(1), big_batch(0, 1, 5000))?.durable_blocking();
@@ -50,8 +50,8 @@ on_every_backend! {
         let one = batch(0, 1, 1).len();
         assert_eq!(place.len(&place.segment(0)), 3 * one as u64);
         assert_eq!((log.end_offset(), log.durable_end()), (Offset(3), Offset(3)));
-        assert_eq!(log.initialize_leader_epoch_blocking(Epoch(2)).unwrap_err().kind(), ErrorKind::Retry);
-        let fetched = log.read_blocking(Offset(0), Isolation::Uncommitted, usize::MAX).unwrap();
+        assert_eq!(wait(log.initialize_leader_epoch(Epoch(2))).unwrap_err().kind(), ErrorKind::Retry);
+        let fetched = wait(log.read(Offset(0), Isolation::Uncommitted, usize::MAX)).unwrap();
         assert_eq!(fetched.next, Offset(3));
         faults.full.store(false, Ordering::SeqCst);
         let ticket = append(&log, 1, 1);
@@ -91,13 +91,13 @@ on_every_backend! {
         faults.sync_fails.store(false, Ordering::SeqCst);
         let error = log.append_as_leader(Epoch(1), batch(0, 1, 1)).err().unwrap();
         assert_eq!(error.kind(), ErrorKind::Fenced);
-        assert_eq!(log.initialize_leader_epoch_blocking(Epoch(2)).unwrap_err().kind(), ErrorKind::Fenced);
-        assert_eq!(log.flush_blocking().unwrap_err().kind(), ErrorKind::Fenced);
+        assert_eq!(wait(log.initialize_leader_epoch(Epoch(2))).unwrap_err().kind(), ErrorKind::Fenced);
+        assert_eq!(wait(log.flush()).unwrap_err().kind(), ErrorKind::Fenced);
         // What is not durable is not read any more; what is, is.
         assert_eq!(log.durable_end(), Offset(3));
-        let fetched = log.read_blocking(Offset(0), Isolation::Uncommitted, usize::MAX).unwrap();
+        let fetched = wait(log.read(Offset(0), Isolation::Uncommitted, usize::MAX)).unwrap();
         assert_eq!(fetched.next, Offset(3));
-        assert!(log.read_blocking(Offset(3), Isolation::Uncommitted, 10).unwrap().bytes.is_empty());
+        assert!(wait(log.read(Offset(3), Isolation::Uncommitted, 10)).unwrap().bytes.is_empty());
         assert_eq!(log.close_blocking().unwrap_err().kind(), ErrorKind::Fenced);
         let (log, report) = place.open();
         assert!(report.rewritten_bytes > 0, "{report}");

@@ -4,7 +4,7 @@ use crate::loader::images::{WITH_ID, commit, start_node, topic};
 use crate::support::records::{cluster_id, value, version};
 use crate::support::snapshots::commit_and_snapshot;
 use crate::support::wrapped::{INJECTED_PANIC, Layer, inject_panic, with_layer, wrap_lanes};
-use crate::support::{NO_OP, Place, lead};
+use crate::support::{NO_OP, Place, lead, wait};
 use futures_util::future::join;
 use kraftlog::bare_log::Isolation;
 use kraftlog::loader::Loader;
@@ -71,9 +71,9 @@ fn check_later_calls(place: &Place, lane: &str, log: MetadataLog) {
     assert!(ends.is_fenced);
 
     names_panic(lane, log.append_records(Epoch(1), [NO_OP]));
-    names_panic(lane, log.follow_blocking(Epoch(2), NodeId(2)));
-    names_panic(lane, log.flush_blocking());
-    names_panic(lane, log.clean_blocking());
+    names_panic(lane, wait(log.follow(Epoch(2), NodeId(2))));
+    names_panic(lane, wait(log.flush()));
+    names_panic(lane, wait(log.clean()));
     names_panic(lane, place.run(log.committed(Offset(100))));
     names_panic(lane, place.run(Loader::start_without_node(&log).unwrap().wait_for(Offset(100))));
 

@@ -1,9 +1,10 @@
 //! File handles, threads, or memory are short for a moment. The call says `Retry`, and works later.
 
 use crate::support::sim_node::{DIR, machine};
+use crate::support::start_node;
 use crate::support::wrapped::wrap_lanes;
 use kraftlog::bare_log::{DirError, MetadataDir};
-use kraftlog::node::{Node, NodeConfig, StartError, StartOptions};
+use kraftlog::node::{NodeConfig, StartError, StartOptions};
 use kraftlog::{ErrorKind, LogConfig, MetadataLog, Offset};
 use kraftlog_io::sim::{Fault, Latency, Machine};
 use kraftlog_io::{BackendError, IoError, Op, Rt, UringRefusal};
@@ -38,11 +39,11 @@ fn a_cleaning_without_a_thread_names_that_cause_and_works_later() {
         let error = log.clean().await.unwrap_err();
         assert_eq!(error.kind(), ErrorKind::Retry);
         assert!(error.to_string().starts_with("no thread could start for the cleaning"), "{error}");
-        assert_eq!(log.cleaning_failure().map(|failure| failure.count), Some(1));
+        assert_eq!(log.metrics().cleanings_failed(), 1);
 
         is_short.store(false, Ordering::SeqCst);
         assert_eq!(log.clean().await.unwrap(), Offset::ZERO);
-        assert!(log.cleaning_failure().is_none());
+        assert_eq!(log.metrics().cleanings_failed(), 1);
     });
 }
 
@@ -77,7 +78,7 @@ fn start(machine: &Machine) -> Result<usize, StartError> {
     ];
     let config = NodeConfig::from_properties(&properties.into_iter().collect()).unwrap();
 
-    let started = Node::start_with_rt(config, StartOptions::default(), machine.rt(), machine.backend());
+    let started = start_node(config, StartOptions::default(), machine.rt(), machine.backend());
     let offline = machine.block_on(started).map(|node| node.offline_dirs().len());
     machine.run_until_idle();
     offline

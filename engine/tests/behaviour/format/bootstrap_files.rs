@@ -1,6 +1,6 @@
 //! The files with the bootstrap records, and the transaction that a real Kafka writes from them.
 
-use crate::support::{Place, case, fixtures, lead};
+use crate::support::{Place, case, fixtures, lead, wait};
 use kraftlog::bootstrap::{
     ActivateError, ActivationError, Bootstrap, BootstrapError, BootstrapSource, FileFault, ReplayedState,
     activate,
@@ -168,7 +168,7 @@ on_every_backend! {
         let (log, _) = place.open();
         place.write(&place.path().join("bootstrap.checkpoint"), "damaged");
         place.write(&place.part().join("00000000000000000000-0000000000.checkpoint"), "damaged");
-        log.initialize_leader_epoch_blocking(Epoch(2)).unwrap();
+        wait(log.initialize_leader_epoch(Epoch(2))).unwrap();
         // A loader that stopped early could miss an open transaction, and the next appends would be lost with it.
         let error = log.activate_blocking(Epoch(2), &replayed, 1).unwrap_err();
         assert!(matches!(error, ActivateError::NotReplayed { .. }), "{error}");

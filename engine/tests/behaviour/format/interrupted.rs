@@ -3,8 +3,9 @@
 //! These tests check what a user sees. The crash exploration also cuts the power at every step of a format, and runs it again.
 
 use crate::support::sim_node::{both, disks_during, in_lane};
+use crate::support::start_node;
 use kraftlog::format::{FormatError, FormatPlan, FormatRequest, Layout, QuorumArgument};
-use kraftlog::node::{Node, NodeConfig, StartError, StartOptions};
+use kraftlog::node::{NodeConfig, StartError, StartOptions};
 use kraftlog_codecs::meta_properties::MetaProperties;
 use kraftlog_codecs::properties::Properties;
 use kraftlog_io::sim::{Errno, Fault, FileSystem, Latency, Machine, SimDisk};
@@ -105,8 +106,7 @@ fn no_node_starts_on_a_directory_whose_format_was_interrupted() {
         let again = Machine::with_disk(disk.fork(1), Latency::None, 2);
         // A broker may start in new directories, and would then ask any cluster for its id.
         let options = StartOptions::default();
-        let started =
-            again.block_on(Node::start_with_rt(config("broker"), options, again.rt(), again.backend()));
+        let started = again.block_on(start_node(config("broker"), options, again.rt(), again.backend()));
         match started {
             Err(StartError::FormatInterrupted { .. }) if is_marked => refused += 1,
             Ok(node) if !is_marked => {

@@ -1,6 +1,6 @@
 //! `format` with many SCRAM users: what it refuses, and what the first leader writes.
 
-use crate::support::{lead, sim_node};
+use crate::support::{lead, sim_node, wait};
 use kraftlog::bare_log::{AppendError, Isolation, MetadataDir};
 use kraftlog::bootstrap::{
     ActivateError, BootstrapError, BootstrapTooLarge, FileFault, KafkaLimit, ReplayedState,
@@ -78,7 +78,7 @@ impl Place {
     }
 
     fn open(&self) -> MetadataLog {
-        let dir = MetadataDir::open_blocking(&self.dir(), BackendChoice::Portable).unwrap();
+        let dir = wait(MetadataDir::open(&self.dir(), BackendChoice::Portable)).unwrap();
         MetadataLog::open_blocking(dir, LogConfig::default()).unwrap().0
     }
 
@@ -88,7 +88,7 @@ impl Place {
         let (mut next, mut written) = (log.end_offset(), Vec::new());
         log.activate_blocking(Epoch(epoch), &ReplayedState::new(), 1).unwrap();
         while next < log.end_offset() {
-            let read = log.read_blocking(next, Isolation::Uncommitted, 1).unwrap();
+            let read = wait(log.read(next, Isolation::Uncommitted, 1)).unwrap();
             for (_, batch) in Batches::new(&read.bytes) {
                 written.push(kinds(
                     &batch
@@ -142,7 +142,7 @@ fn a_leader_that_has_only_the_first_batch_of_a_bootstrap_aborts_it_and_writes_al
     assert_eq!(first[0].len(), 10_000);
 
     let log = place.open();
-    log.truncate_to_blocking(Offset(10_000)).unwrap();
+    wait(log.truncate_to(Offset(10_000))).unwrap();
     log.close_blocking().unwrap();
 
     // The full batch has no space for one more record.

@@ -5,7 +5,7 @@
 
 use crate::support::follower::{file, id, receive};
 use crate::support::snapshots::{checkpoint_names, commit_and_snapshot};
-use crate::support::{NO_OP, Place, append_from_leader, batch, batch_at};
+use crate::support::{NO_OP, Place, append_from_leader, batch, batch_at, wait};
 use kraftlog::bare_log::{DeleteError, Isolation, OpenError, Validity};
 use kraftlog::snapshot::{SnapshotRefusal, SnapshotWriteError};
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, Preallocation, SnapshotId};
@@ -31,7 +31,7 @@ fn default_limits() -> LogConfig {
 /// A leader of epoch 1, with one durable batch for each count of records. Nothing is committed.
 fn leader_with(place: &Place, config: LogConfig, counts: &[usize]) -> MetadataLog {
     let (log, _) = place.open_with(config);
-    log.initialize_leader_epoch_blocking(Epoch(1)).unwrap();
+    wait(log.initialize_leader_epoch(Epoch(1))).unwrap();
 
     let append = |count: &usize| log.append_as_leader(Epoch(1), batch_at(0, 1, *count, LONG_AGO_MS)).unwrap();
     for ticket in Vec::from_iter(counts.iter().map(append)) {
@@ -81,7 +81,7 @@ on_every_backend! {
             writer.freeze_blocking().unwrap();
         }
 
-        assert_eq!(log.clean_blocking().unwrap(), Offset(2000));
+        assert_eq!(wait(log.clean()).unwrap(), Offset(2000));
         assert_eq!(snapshot_ids(&log), [id(2000, 1)]);
 
         let log_bytes: u64 = segment_bases(place).iter().map(|base| place.len(&place.segment(*base))).sum();
@@ -90,15 +90,15 @@ on_every_backend! {
 
     fn a_cleaning_needs_snapshots_and_moves_the_start_to_the_newest(place: &Place) {
         let log = leader_with(place, limits(1024, 256), &[47; 100]);
-        assert_eq!(log.clean_blocking().unwrap(), Offset(0), "nothing is committed");
+        assert_eq!(wait(log.clean()).unwrap(), Offset(0), "nothing is committed");
 
         log.update_high_watermark(Offset(85 * 47));
-        assert_eq!(log.clean_blocking().unwrap(), Offset(0), "there is no snapshot");
+        assert_eq!(wait(log.clean()).unwrap(), Offset(0), "there is no snapshot");
 
         for batches in [21, 42] {
             place.run(commit_and_snapshot(&log, id(batches * 47, 1)));
         }
-        assert_eq!(log.clean_blocking().unwrap(), Offset(42 * 47));
+        assert_eq!(wait(log.clean()).unwrap(), Offset(42 * 47));
         assert_eq!(log.start_offset(), Offset(42 * 47));
     }
 
@@ -111,7 +111,7 @@ on_every_backend! {
             place.run(commit_and_snapshot(&log, id(end, 1)));
         }
 
-        assert_eq!(log.clean_blocking().unwrap(), Offset(bases[2]));
+        assert_eq!(wait(log.clean()).unwrap(), Offset(bases[2]));
         assert_eq!(snapshot_ids(&log), [id(bases[2], 1)]);
         assert_eq!(segment_bases(place), bases[2..]);
     }
@@ -142,7 +142,7 @@ on_every_backend! {
         for end in [5, 6] {
             place.run(commit_and_snapshot(&log, id(end, 1)));
         }
-        assert_eq!(log.delete_before_blocking(id(5, 1)).unwrap(), Offset(5));
+        assert_eq!(wait(log.delete_before(id(5, 1))).unwrap(), Offset(5));
 
         let refusal = log.create_snapshot_blocking(id(4, 1)).err().unwrap();
         assert!(matches!(refusal, SnapshotWriteError::Outdated { .. }), "{refusal}");
@@ -152,7 +152,7 @@ on_every_backend! {
     fn an_offset_before_the_oldest_snapshot_gets_that_snapshot(place: &Place) {
         let log = leader_with(place, default_limits(), &[2]);
         place.run(commit_and_snapshot(&log, id(2, 1)));
-        assert_eq!(log.delete_before_blocking(id(2, 1)).unwrap(), Offset(2));
+        assert_eq!(wait(log.delete_before(id(2, 1))).unwrap(), Offset(2));
 
         assert_eq!(log.validate(Offset(1), Epoch(1)), Validity::Snapshot(id(2, 1)));
     }
@@ -166,14 +166,14 @@ on_every_backend! {
 
         let refusal = log.create_snapshot_blocking(id(20, 1)).err().unwrap();
         assert!(matches!(refusal, SnapshotWriteError::AboveHighWatermark { .. }), "{refusal}");
-        let refusal = log.delete_before_blocking(id(20, 1)).unwrap_err();
+        let refusal = wait(log.delete_before(id(20, 1))).unwrap_err();
         assert!(matches!(refusal, DeleteError::Unknown { .. }), "{refusal}");
-        assert_eq!(log.read_blocking(Offset(0), Isolation::Committed, 1).unwrap().start, Offset(0));
+        assert_eq!(wait(log.read(Offset(0), Isolation::Committed, 1)).unwrap().start, Offset(0));
 
         // Kafka keeps its high watermark, and so refuses the removal. This difference is in `docs/differences.md`.
         place.run(receive(&log, id(20, 1), &file(id(20, 1), 0))).unwrap();
         assert_eq!(log.high_watermark(), Offset(20));
-        assert_eq!(log.delete_before_blocking(id(20, 1)).unwrap(), Offset(20));
+        assert_eq!(wait(log.delete_before(id(20, 1))).unwrap(), Offset(20));
     }
 
     fn a_snapshot_that_is_marked_as_deleted_opens_no_log_and_stays(place: &Place) {

@@ -130,7 +130,7 @@ fn only_a_control_batch_may_come_between_the_batches_of_a_bootstrap() {
             let between = async {
                 watch.wait_for(|ends| ends.end > Offset(0)).await;
                 let bytes = if is_control { voters_batch(0, 1, 1) } else { crate::support::batch(0, 1, 1) };
-                log.try_append(log.reserve(1000).await, EPOCH, bytes).unwrap().durable().await.unwrap()
+                log.append_and_wait_as_task(EPOCH, bytes).await.unwrap()
             };
 
             let (activated, between) = both(log.activate(EPOCH, &state, 1), between).await;

@@ -1,6 +1,6 @@
 //! Who may append, from the vote to the end of a leadership.
 
-use crate::support::{NO_OP, append, batch, case, fixtures, lead};
+use crate::support::{NO_OP, append, batch, case, fixtures, lead, wait};
 use kraftlog::bare_log::{AppendError, EpochError, WaitError};
 use kraftlog::{Epoch, ErrorKind, LogConfig, MetadataLog, NodeId, Offset, Voter};
 use kraftlog_codecs::batch::patch_offset_and_epoch;
@@ -21,7 +21,7 @@ on_every_backend! {
         let (log, me) = controller(place);
         let end = log.end_offset();
         let first = log.become_leader_blocking(Epoch(1), &me, &[NodeId(me.id)]).unwrap();
-        let state = log.quorum_state().read_blocking().unwrap().unwrap();
+        let state = wait(log.quorum_state().read()).unwrap().unwrap();
         assert_eq!((state.leader_id, state.leader_epoch, state.version_data), (Some(me.id), 1, VersionData::V1));
         assert_eq!(first.durable_blocking().unwrap().first, end);
         log.append_records(Epoch(1), [NO_OP]).unwrap().durable_blocking().unwrap();
@@ -34,7 +34,7 @@ on_every_backend! {
     // could have voted for another leader of the same epoch.
     fn an_epoch_is_not_begun_before_the_leadership_is_recorded(place: &Place) {
         let (log, _) = controller(place);
-        let error = log.initialize_leader_epoch_blocking(Epoch(1)).unwrap_err();
+        let error = wait(log.initialize_leader_epoch(Epoch(1))).unwrap_err();
         assert!(matches!(error, EpochError::NotRecorded { .. }), "{error}");
         let error = log.append_records(Epoch(1), [NO_OP]).unwrap_err();
         assert!(matches!(error, AppendError::WrongEpoch { led: None, .. }), "{error}");
@@ -45,17 +45,17 @@ on_every_backend! {
         let records = batch(log.end_offset().0, 3, 1);
         let error = log.append_as_follower(Epoch(3), records.clone()).unwrap_err();
         assert!(matches!(error, AppendError::NotFollowing { recorded: None, .. }), "{error}");
-        log.follow_blocking(Epoch(3), NodeId(2)).unwrap();
+        wait(log.follow(Epoch(3), NodeId(2))).unwrap();
         log.append_as_follower(Epoch(3), records).unwrap().ticket().unwrap().durable_blocking().unwrap();
     }
 
     // A node recorded itself as the leader that it follows, or another node as itself, and could not take part in the epoch.
     fn a_node_does_not_follow_itself_or_lead_as_another_node(place: &Place) {
         let (log, me) = controller(place);
-        assert_eq!(log.follow_blocking(Epoch(1), NodeId(1)).unwrap_err().kind(), ErrorKind::Invalid);
+        assert_eq!(wait(log.follow(Epoch(1), NodeId(1))).unwrap_err().kind(), ErrorKind::Invalid);
         let other = Voter { id: 2, ..me.clone() };
         assert_eq!(log.become_leader_blocking(Epoch(1), &other, &[NodeId(2)]).unwrap_err().kind(), ErrorKind::Invalid);
-        assert_eq!(log.quorum_state().read_blocking().unwrap(), None);
+        assert_eq!(wait(log.quorum_state().read()).unwrap(), None);
         log.become_leader_blocking(Epoch(1), &me, &[NodeId(1)]).unwrap().durable_blocking().unwrap();
     }
 
@@ -69,12 +69,12 @@ on_every_backend! {
             voted: None,
             version_data: VersionData::V1,
         };
-        log.quorum_state().write_blocking(&vote(4)).unwrap();
+        wait(log.quorum_state().write(&vote(4))).unwrap();
         append(&log, 4, 1).durable_blocking().unwrap();
         // A vote that is refused changes nothing.
-        log.quorum_state().write_blocking(&vote(3)).unwrap_err();
+        wait(log.quorum_state().write(&vote(3))).unwrap_err();
         append(&log, 4, 1).durable_blocking().unwrap();
-        log.quorum_state().write_blocking(&vote(5)).unwrap();
+        wait(log.quorum_state().write(&vote(5))).unwrap();
         let error = log.append_records(Epoch(4), [NO_OP]).unwrap_err();
         assert!(matches!(error, AppendError::WrongEpoch { led: None, .. }), "{error}");
     }
@@ -86,7 +86,7 @@ on_every_backend! {
         let vote =
             QuorumState { leader_id: None, leader_epoch: 5, voted: None, version_data: VersionData::V1 };
         faults.full.store(true, std::sync::atomic::Ordering::SeqCst);
-        log.quorum_state().write_blocking(&vote).unwrap_err();
+        wait(log.quorum_state().write(&vote)).unwrap_err();
         faults.full.store(false, std::sync::atomic::Ordering::SeqCst);
         append(&log, 4, 1).durable_blocking().unwrap();
     }

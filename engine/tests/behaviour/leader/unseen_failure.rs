@@ -48,14 +48,13 @@ fn each_append_of_a_leader_is_refused_once_after_a_failure_that_nobody_has_recei
                 1 => log.append_records(EPOCH, [NO_OP]),
                 2 => log.append_records_when_possible(EPOCH, [NO_OP]).await,
                 3 => log.append_as_leader(EPOCH, bytes),
-                4 => log.try_append(log.reserve(100).await, EPOCH, bytes),
-                5 => log.append_at(end, EPOCH, bytes),
+                4 => log.append_at(end, EPOCH, bytes),
                 _ => return log.append_and_wait_as_task(EPOCH, bytes).await,
             };
             ticket?.durable().await
         };
 
-        for way in 0..7 {
+        for way in 0..6 {
             drop(failed_append(&machine, &log).await);
             assert_earlier_failed(append(way).await);
             assert_eq!(append(way).await.unwrap().first, Offset(way));
@@ -254,16 +253,17 @@ fn the_end_of_a_dropped_ticket_that_has_failed_is_accepted_in_the_next_epoch() {
 fn a_failure_that_is_received_while_a_conditional_append_waits_for_space_does_not_let_it_in() {
     let machine = machine(Latency::None);
     machine.block_on(async {
-        let log = leader(&machine).await;
+        let mut config = LogConfig::default();
+        config.queue_bytes_max = 1;
+        let (log, _) = try_open(&machine, config).await.unwrap();
+        log.initialize_leader_epoch(EPOCH).await.unwrap();
         let topic = failed_append(&machine, &log).await;
         assert_earlier_failed(log.append_records(EPOCH, [NO_OP]));
         let end = log.append_records(EPOCH, [NO_OP]).unwrap().durable().await.unwrap().end();
 
-        let whole_queue = log.reserve(LogConfig::default().queue_bytes_max).await;
-        let receive = async {
-            topic.durable().await.unwrap_err();
-            drop(whole_queue);
-        };
+        // A control batch fills the queue, and does not change where the records end.
+        let _queued = log.append_as_leader(EPOCH, voters_batch(0, 1, 1)).unwrap();
+        let receive = async { topic.durable().await.unwrap_err() };
         assert_ambiguous(both(log.append_records_after(EPOCH, end, [NO_OP]), receive).await.0);
     });
 }

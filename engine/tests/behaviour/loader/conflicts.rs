@@ -3,7 +3,7 @@
 use crate::support::follower::id;
 use crate::support::sim_node::{machine, try_open};
 use crate::support::snapshots::write_snapshot;
-use crate::support::{batch, big_batch, case, chain, lead};
+use crate::support::{batch, big_batch, case, chain, lead, wait};
 use kraftlog::bare_log::{DeleteError, ReplayConflict, Replayed};
 use kraftlog::snapshot::SnapshotWriteError;
 use kraftlog::{Epoch, LogConfig, Offset};
@@ -72,18 +72,18 @@ on_every_backend! {
         let before = place.names(&place.part());
         let refused = write_snapshot(&log, id(7, 1)).unwrap_err();
         assert!(matches!(refused, SnapshotWriteError::Conflict { .. }) && chain(&refused).contains("offset 5 "), "{}", chain(&refused));
-        for refused in [log.clean_blocking(), log.delete_before_blocking(id(5, 1))] {
+        for refused in [wait(log.clean()), wait(log.delete_before(id(5, 1)))] {
             let refused = refused.unwrap_err();
             assert!(matches!(refused, DeleteError::Conflict(_)) && chain(&refused).contains("offset 5 "), "{}", chain(&refused));
         }
-        assert_eq!(log.cleaning_failure().map(|failure| failure.count), Some(2));
+        assert_eq!(log.metrics().cleanings_failed(), 2);
         assert_eq!(place.names(&place.part()), before);
         log.close_blocking().unwrap();
         // After a restart, the records are replayed again.
         let (log, _) = place.open_with(config);
         log.update_high_watermark(Offset(8));
         write_snapshot(&log, id(7, 1)).unwrap();
-        assert_eq!(log.clean_blocking().unwrap(), Offset(7));
+        assert_eq!(wait(log.clean()).unwrap(), Offset(7));
     }
 }
 

@@ -43,8 +43,12 @@ fn start(place: &Place, configure: fn(&mut LogConfig)) -> (MetadataLog, Loader) 
 pub(crate) fn start_node(place: &Place, cluster_id: Option<&str>) -> (Node, MetadataLog) {
     let (path, mut options) = (place.path().to_str().unwrap(), StartOptions::default());
     options.cluster_id = cluster_id.map(str::to_owned);
-    let started =
-        Node::start_with_rt(broker_config(path, path), options, place.rt.clone(), place.backend.clone());
+    let started = crate::support::start_node(
+        broker_config(path, path),
+        options,
+        place.rt.clone(),
+        place.backend.clone(),
+    );
     let node = place.run(started).unwrap();
     let log = MetadataLog::open_blocking(node.metadata_dir(), LogConfig::default()).unwrap().0;
     (node, log)

@@ -1,8 +1,8 @@
 //! The memory that a process keeps after it has read a large snapshot several times. Each measurement has a process of its own.
 
 use super::images::{commit, topic};
-use crate::support::lead;
 use crate::support::records::version;
+use crate::support::{lead, wait};
 use kraftlog::bare_log::MetadataDir;
 use kraftlog::image::Image;
 use kraftlog::loader::Loader;
@@ -57,7 +57,7 @@ fn open(dir: &Path, threads: NonZeroUsize) -> MetadataLog {
     let mut config = LogConfig::default();
     config.load_threads = Some(threads);
 
-    let dir = MetadataDir::open_blocking(dir, BackendChoice::Auto).unwrap();
+    let dir = wait(MetadataDir::open(dir, BackendChoice::Auto)).unwrap();
     MetadataLog::open_blocking(dir, config).unwrap().0
 }
 

@@ -2,7 +2,7 @@
 
 use crate::support::follower::begin;
 use crate::support::snapshots::*;
-use crate::support::{Place, append, fixtures, lead};
+use crate::support::{Place, append, fixtures, lead, wait};
 use kraftlog::bare_log::{MetadataDir, Replay, ReplayError, Replayed};
 use kraftlog::snapshot::{SnapshotFault, SnapshotRefusal};
 use kraftlog::{Epoch, ErrorKind, LogConfig, MetadataLog, NodeId, Offset, SnapshotId};
@@ -246,7 +246,7 @@ on_every_backend! {
     // epoch.
     fn the_id_at_which_a_replay_has_caught_up_is_that_of_a_new_snapshot(place: &Place) {
         let log = lived(place, 2);
-        log.initialize_leader_epoch_blocking(Epoch(4)).unwrap();
+        wait(log.initialize_leader_epoch(Epoch(4))).unwrap();
         log.append_records(Epoch(4), [numbered(4)]).unwrap().durable_blocking().unwrap();
         for (end, epoch) in [(4, 1), (5, 4)] {
             log.update_high_watermark(Offset(end));
@@ -262,7 +262,7 @@ on_every_backend! {
         place.copy_in(&fixtures().join("formatted-4.4.0/standalone/data"));
         let (log, _) = place.open();
         let voter = log.voters_at(Offset(-1)).unwrap().unwrap().voters[0].clone();
-        log.initialize_leader_epoch_blocking(Epoch(1)).unwrap();
+        wait(log.initialize_leader_epoch(Epoch(1))).unwrap();
         let start = log.append_leader_change(Epoch(1), &voter, &[NodeId(voter.id)]).unwrap();
         assert_eq!(start.offsets(), 0..=2);
         log.append_records(Epoch(1), [numbered(3)]).unwrap().durable_blocking().unwrap();

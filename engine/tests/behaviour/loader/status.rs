@@ -1,8 +1,8 @@
 //! What a node asks its loader: has it caught up, has it stopped, and who leads.
 
 use super::images::{commit, topic};
-use crate::support::lead;
 use crate::support::records::{value, version};
+use crate::support::{lead, wait};
 use futures_util::FutureExt;
 use kraftlog::bare_log::FetchOutcome;
 use kraftlog::loader::{LoadError, Loader};
@@ -41,11 +41,11 @@ on_every_backend! {
         let (log, leader) = (place.open_with(LogConfig::default()).0, Leader { node: NodeId(7), epoch: Epoch(1) });
         let loader = Loader::start_without_node(&log).unwrap();
         assert_eq!(loader.status().leader, None);
-        log.follow_blocking(leader.epoch, leader.node).unwrap();
+        wait(log.follow(leader.epoch, leader.node)).unwrap();
         for bytes in batches {
             assert!(!loader.status().is_caught_up && loader.caught_up().now_or_never().is_none());
             let answer = FetchAnswer::Records { bytes: bytes.into(), high_watermark: end };
-            let Ok(FetchOutcome::Queued(ticket)) = log.apply_fetch_blocking(leader, log.durable_position(), answer) else {
+            let Ok(FetchOutcome::Queued(ticket)) = wait(log.apply_fetch(leader, log.durable_position(), answer)) else {
                 panic!("the batch is refused")
             };
             place.run(loader.wait_for(ticket.durable_blocking().unwrap().end())).unwrap();
@@ -54,7 +54,7 @@ on_every_backend! {
         let status = loader.status();
         assert!(status.is_caught_up && status.leader == Some(leader) && status.stopped.is_none(), "{status:?}");
         let later = FetchAnswer::Records { bytes: data_batch(3, &[topic(3)]).into(), high_watermark: Offset(100) };
-        drop(log.apply_fetch_blocking(leader, log.durable_position(), later).unwrap());
+        drop(wait(log.apply_fetch(leader, log.durable_position(), later)).unwrap());
         place.run(loader.wait_for(Offset(4))).unwrap();
         assert!(loader.status().is_caught_up);
     }

@@ -61,14 +61,14 @@ fn calls_that_need_no_lane_are_refused_too() {
 }
 
 #[test]
-fn a_permit_that_is_kept_does_not_hold_other_calls_after_the_close() {
+fn an_append_that_waits_for_space_ends_with_the_close() {
     let machine = machine(Latency::None);
     machine.block_on(async {
         let mut config = LogConfig::default();
         config.queue_bytes_max = 100;
         let log = try_open(&machine, config).await.unwrap().0;
         log.initialize_leader_epoch(Epoch(1)).await.unwrap();
-        let _kept = log.reserve(100).await;
+        let _queued = log.append_records(Epoch(1), [NO_OP]).unwrap();
 
         let (waiting, closed) =
             both(log.append_records_when_possible(Epoch(1), [NO_OP]), log.clone().close()).await;
@@ -76,7 +76,6 @@ fn a_permit_that_is_kept_does_not_hold_other_calls_after_the_close() {
         assert_closed! {
             waiting;
             log.append_records(Epoch(1), [NO_OP]);
-            log.try_append(log.reserve(usize::MAX).await, Epoch(1), batch(0, 1, 1));
         }
     });
 }

@@ -1,6 +1,6 @@
 //! A log without a quorum, with the records of one program. `open_alone` always uses the real disk.
 
-use crate::support::{NO_OP, append_from_leader, batch, chain, voters_batch};
+use crate::support::{NO_OP, append_from_leader, batch, chain, voters_batch, wait};
 use kraftlog::bare_log::{
     AppendError, DeleteError, Leader, MetadataDir, MetadataLog, OpenError, Replayed, Role,
 };
@@ -22,7 +22,7 @@ fn try_open(dir: &Path) -> Result<MetadataLog, EngineError> {
 }
 
 fn open_bare(dir: &Path, config: LogConfig) -> Result<MetadataLog, OpenError> {
-    let dir = MetadataDir::open_blocking(dir, BackendChoice::Auto).unwrap();
+    let dir = wait(MetadataDir::open(dir, BackendChoice::Auto)).unwrap();
     Ok(MetadataLog::open_blocking(dir, config)?.0)
 }
 
@@ -126,7 +126,7 @@ fn the_retention_removes_no_record() {
         let id = SnapshotId { end_offset: log.end_offset(), epoch: log.last_epoch() };
         log.create_snapshot_blocking(id).unwrap().freeze_blocking().unwrap();
     }
-    assert_eq!(log.clean_blocking().unwrap(), Offset::ZERO);
+    assert_eq!(wait(log.clean()).unwrap(), Offset::ZERO);
 }
 
 #[test]
@@ -185,7 +185,7 @@ fn the_options_of_a_quorum_are_refused_before_the_directory_is_created() {
 fn no_other_log_gets_an_empty_snapshot() {
     let folder = tempfile::tempdir().unwrap();
     let log = open_bare(folder.path(), LogConfig::default()).unwrap();
-    log.initialize_leader_epoch_blocking(Epoch(1)).unwrap();
+    wait(log.initialize_leader_epoch(Epoch(1))).unwrap();
     let end = log.update_high_watermark(log.append_records_and_wait(Epoch(1), [NO_OP]).unwrap().end());
 
     let error = block_on(log.free_before(end)).unwrap_err();
@@ -197,7 +197,7 @@ fn no_other_log_gets_an_empty_snapshot() {
     let mut writer = log.create_snapshot_blocking(id).unwrap();
     writer.append_blocking(&[NO_OP]).unwrap();
     writer.freeze_blocking().unwrap();
-    assert_eq!(log.delete_before_blocking(id).unwrap(), end);
+    assert_eq!(wait(log.delete_before(id)).unwrap(), end);
 }
 
 /// The advice was to set `check_records` to false, which it already was.
@@ -381,7 +381,7 @@ fn freeing_does_not_overtake_a_snapshot_that_is_still_written() {
 fn no_removal_prefers_a_later_empty_snapshot_to_the_state() {
     let folder = tempfile::tempdir().unwrap();
     let log = open_bare(folder.path(), LogConfig::for_own_records()).unwrap();
-    log.initialize_leader_epoch_blocking(Epoch(1)).unwrap();
+    wait(log.initialize_leader_epoch(Epoch(1))).unwrap();
     let [state, empty] = [&["state"][..], &[]].map(|records| {
         append(&log, &["a"]);
         let id = SnapshotId { end_offset: log.update_high_watermark(log.end_offset()), epoch: Epoch(1) };
@@ -395,8 +395,8 @@ fn no_removal_prefers_a_later_empty_snapshot_to_the_state() {
     config.retention_bytes = Some(0);
     let (log, _) = block_on(MetadataLog::open_alone(folder.path(), config)).unwrap();
 
-    assert_eq!(log.clean_blocking().unwrap(), Offset::ZERO);
-    assert!(matches!(log.delete_before_blocking(empty), Err(DeleteError::WouldLoseState { .. })));
+    assert_eq!(wait(log.clean()).unwrap(), Offset::ZERO);
+    assert!(matches!(wait(log.delete_before(empty)), Err(DeleteError::WouldLoseState { .. })));
     assert_eq!(block_on(log.free_before(log.end_offset())).unwrap(), state.end_offset);
     assert_eq!(log.earliest_snapshot(), Some(state));
 }
@@ -408,21 +408,21 @@ fn no_call_of_a_quorum_makes_the_log_unusable() {
         |log| {
             let state =
                 QuorumState { leader_id: None, leader_epoch: 70, voted: None, version_data: VersionData::V1 };
-            log.quorum_state().write_blocking(&state).is_err()
+            wait(log.quorum_state().write(&state)).is_err()
         },
-        |log| log.vote_blocking(Epoch(70), Vote { id: 2, directory_id: Uuid::ZERO }, log.position()).is_err(),
-        |log| log.follow_blocking(Epoch(70), NodeId(2)).is_err(),
+        |log| wait(log.vote(Epoch(70), Vote { id: 2, directory_id: Uuid::ZERO }, log.position())).is_err(),
+        |log| wait(log.follow(Epoch(70), NodeId(2))).is_err(),
         |log| log.append_as_follower(Epoch(70), batch(log.end_offset().0, 70, 1)).is_err(),
         |log| log.append_at(log.end_offset(), Epoch(70), batch(0, 70, 1)).is_err(),
         |log| log.append_as_leader(log.last_epoch(), voters_batch(0, 1, 7)).is_err(),
-        |log| log.initialize_leader_epoch_blocking(Epoch(i32::MAX)).is_err(),
+        |log| wait(log.initialize_leader_epoch(Epoch(i32::MAX))).is_err(),
         |log| {
             let leader = Leader { node: NodeId(2), epoch: Epoch(70) };
             block_on(log.store_snapshot(SnapshotId::new(100, 70), leader)).is_err()
         },
         |log| {
             log.resign();
-            log.truncate_to_blocking(Offset::ZERO).is_err()
+            wait(log.truncate_to(Offset::ZERO)).is_err()
         },
     ];
 

@@ -1,6 +1,6 @@
 //! Appending: tickets, groups, order, epochs, bounds.
 
-use crate::support::{Client, append, batch, big_batch, lead};
+use crate::support::{Client, append, batch, lead, wait};
 use kraftlog::bare_log::{AppendError, EpochError, Isolation, MetadataDir};
 use kraftlog::io::BackendChoice;
 use kraftlog::{Epoch, ErrorKind, LogConfig, MetadataLog, Offset};
@@ -43,7 +43,7 @@ on_every_backend! {
         assert_eq!(log.end_offset(), Offset(64 * 20 * 2));
         assert_eq!(log.metrics().batches_appended(), 64 * 20);
         assert!(log.metrics().groups_committed() <= 64 * 20);
-        let fetched = log.read_blocking(Offset(0), Isolation::Uncommitted, usize::MAX).unwrap();
+        let fetched = wait(log.read(Offset(0), Isolation::Uncommitted, usize::MAX)).unwrap();
         assert_eq!(fetched.next, Offset(64 * 20 * 2));
     }
 
@@ -61,7 +61,7 @@ on_every_backend! {
         for _ in 0..10 {
             drop(append(&log, 1, 1));
         }
-        log.flush_blocking().unwrap();
+        wait(log.flush()).unwrap();
         assert_eq!(log.durable_end(), Offset(10));
     }
 
@@ -73,7 +73,7 @@ on_every_backend! {
         let error = log.append_as_leader(Epoch(2), batch(0, 2, 1)).err().unwrap();
         assert_eq!(error.kind(), ErrorKind::Refused);
         for epoch in [0, 2, 3] {
-            let error = log.initialize_leader_epoch_blocking(Epoch(epoch)).unwrap_err();
+            let error = wait(log.initialize_leader_epoch(Epoch(epoch))).unwrap_err();
             assert!(matches!(error, EpochError::LedBefore { led: Epoch(3), .. }), "{error}");
         }
         lead(&log, 4, 1);
@@ -136,26 +136,6 @@ on_every_backend! {
         assert_eq!(log.last_epoch(), Epoch(6));
     }
 
-    fn a_full_queue_says_so_and_a_permit_waits(place: &Place) {
-        let mut config = LogConfig::default();
-        config.queue_bytes_max = 3000;
-        let (log, _) = place.open_with(config);
-        lead(&log, 1, 0);
-        let permit = log.reserve_blocking(2990);
-        let error = log.append_as_leader(Epoch(1), batch(0, 1, 1)).err().unwrap();
-        assert!(matches!(error, AppendError::QueueFull { waiting: 2990, limit: 3000 }), "{error}");
-        assert_eq!(error.kind(), ErrorKind::Retry);
-        let (waiting, appending) = (log.clone(), log.clone());
-        place.together(vec![
-            Box::pin(async move { assert_eq!(waiting.reserve(500).await.bytes(), 500) }),
-            Box::pin(async move {
-                let ticket = appending.try_append(permit, Epoch(1), big_batch(0, 1, 2800)).unwrap();
-                ticket.durable().await.unwrap();
-            }),
-        ]);
-        append(&log, 1, 1).durable_blocking().unwrap();
-    }
-
     fn an_append_that_waits_has_made_its_batch_durable(place: &Place) {
         let (log, _) = place.open();
         lead(&log, 1, 0);
@@ -177,8 +157,8 @@ on_every_backend! {
         let clone = log.clone();
         log.close_blocking().unwrap();
         assert_eq!(clone.append_as_leader(Epoch(1), batch(0, 1, 1)).err().unwrap().kind(), ErrorKind::Fenced);
-        assert!(clone.flush_blocking().is_err());
-        assert!(clone.quorum_state().read_blocking().is_err());
+        assert!(wait(clone.flush()).is_err());
+        assert!(wait(clone.quorum_state().read()).is_err());
     }
 
     fn a_drop_drains_and_the_next_open_waits_for_it(place: &Place) {
@@ -231,7 +211,7 @@ on_every_backend! {
 #[test]
 fn appends_of_blocked_threads_succeed_until_the_log_is_closed() {
     let dir = tempfile::tempdir().unwrap();
-    let opened = MetadataDir::open_blocking(dir.path(), BackendChoice::Auto).unwrap();
+    let opened = wait(MetadataDir::open(dir.path(), BackendChoice::Auto)).unwrap();
     let mut config = LogConfig::default();
     // Two of eight appends have space.
     config.queue_bytes_max = 2 * batch(0, 1, 1).len();

@@ -1,7 +1,7 @@
 //! Small reads from the page cache, on the thread of the caller.
 
 use crate::support::wrapped::{Layer, with_layer, wrap_lanes};
-use crate::support::{Place, Way, append_from_leader, big_batch};
+use crate::support::{Place, Way, append_from_leader, big_batch, wait};
 use bytes::BytesMut;
 use futures_util::FutureExt;
 use kraftlog::bare_log::Isolation;
@@ -51,7 +51,7 @@ fn batch_at(offset: i64) -> Vec<u8> {
 }
 
 fn read(log: &MetadataLog, from: i64, bytes_max: usize) -> Vec<u8> {
-    log.read_blocking(Offset(from), Isolation::Uncommitted, bytes_max).unwrap().bytes.to_vec()
+    wait(log.read(Offset(from), Isolation::Uncommitted, bytes_max)).unwrap().bytes.to_vec()
 }
 
 /// Gives `test` a log of which each segment was read once.
@@ -109,7 +109,7 @@ fn a_batch_that_is_removed_during_its_read_is_not_returned() {
         // The truncation ends only after this read, because it closes the file.
         let (truncating, watching) = (log.clone(), log.clone());
         let truncate = move || {
-            std::thread::spawn(move || truncating.truncate_to_blocking(Offset(55)));
+            std::thread::spawn(move || wait(truncating.truncate_to(Offset(55))));
             while watching.end_offset() > Offset(55) {
                 std::thread::yield_now();
             }

@@ -1,8 +1,8 @@
 //! What close leaves for this process and for others.
 
-use crate::support::NO_OP;
 use crate::support::follower::{begin, file, id};
 use crate::support::sim_node::{begin_and_drop, both, machine, open};
+use crate::support::{NO_OP, wait};
 use kraftlog::bare_log::{Isolation, QuorumWriteError, WaitError};
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
 use kraftlog_io::sim::Latency;
@@ -14,9 +14,9 @@ on_every_backend! {
     fn a_directory_is_free_for_others_when_close_answers(place: &Place) {
         for round in 1..=60 {
             let (log, _) = place.open();
-            log.initialize_leader_epoch_blocking(Epoch(round)).unwrap();
+            wait(log.initialize_leader_epoch(Epoch(round))).unwrap();
             log.append_records(Epoch(round), [NO_OP]).unwrap().durable_blocking().unwrap();
-            log.read_blocking(Offset(0), Isolation::Uncommitted, 1).unwrap();
+            wait(log.read(Offset(0), Isolation::Uncommitted, 1)).unwrap();
             log.close_blocking().unwrap();
             let lock = place.rt.lock_dir(place.path());
             assert!(lock.is_ok(), "round {round}: {}", lock.err().unwrap());
@@ -32,8 +32,8 @@ on_every_backend! {
         let (again, _) = MetadataLog::open_blocking(dir, LogConfig::default()).unwrap();
         again.close_blocking().unwrap();
         assert!(place.rt.lock_dir(place.path()).is_ok(), "the clones do not keep the lock");
-        assert!(matches!(clone.flush_blocking(), Err(WaitError::Closed)));
-        assert!(matches!(vote.read_blocking(), Err(QuorumWriteError::Closed)));
+        assert!(matches!(wait(clone.flush()), Err(WaitError::Closed)));
+        assert!(matches!(wait(vote.read()), Err(QuorumWriteError::Closed)));
     }
 }
 

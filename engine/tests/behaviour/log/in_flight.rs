@@ -2,9 +2,9 @@
 
 use crate::support::follower::follow;
 use crate::support::sim_node::{both, machine, try_open};
-use crate::support::{NO_OP, append, batch, broker_config};
+use crate::support::{NO_OP, append, batch, broker_config, start_node};
 use kraftlog::bare_log::{Isolation, ReadError};
-use kraftlog::node::{LearnedClusterId, Node, StartOptions};
+use kraftlog::node::{LearnedClusterId, StartOptions};
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, SnapshotId};
 use kraftlog_io::sim::{Latency, Machine};
 use kraftlog_io::{Op, TOGETHER_MAX, together};
@@ -54,7 +54,7 @@ async fn filled(machine: &Machine) -> MetadataLog {
 #[test]
 fn data_directories_are_written_together_and_then_the_metadata_directory() {
     let (machine, config) = (machine(EQUAL), broker_config("/a,/b,/c,/d", "/b"));
-    let start = Node::start_with_rt(config, StartOptions::default(), machine.rt(), machine.backend());
+    let start = start_node(config, StartOptions::default(), machine.rt(), machine.backend());
     let (node, syncs) = waves(&machine, Op::Sync, "meta.properties.tmp", start);
     assert_eq!(syncs, [3, 1]);
     let id = LearnedClusterId::Record { cluster_id: "Jk01gj4RQRegVl2GLqYuTg".to_owned(), offset: Offset(3) };

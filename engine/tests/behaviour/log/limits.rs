@@ -2,7 +2,7 @@
 
 use crate::open::damaged_segment::fresh;
 use crate::support::follower::id;
-use crate::support::{NO_OP, append, batch, big_batch, lead};
+use crate::support::{NO_OP, append, batch, big_batch, lead, wait};
 use kraftlog::bare_log::{AppendError, Isolation};
 use kraftlog::{Epoch, EpochEnd, FetchAnswer, LogConfig, Offset};
 
@@ -19,8 +19,7 @@ on_every_backend! {
         let joined = || batch(0, 1, 12_003);
         drop(log.append_at(Offset(0), Epoch(1), joined()).unwrap());
         drop(log.append_as_leader(Epoch(1), joined()).unwrap());
-        drop(log.try_append(log.reserve_blocking(1), Epoch(1), joined()).unwrap());
-        assert_eq!(log.append_and_wait(Epoch(1), joined()).unwrap().end(), Offset(4 * 12_003));
+        assert_eq!(log.append_and_wait(Epoch(1), joined()).unwrap().end(), Offset(3 * 12_003));
 
         log.append_records_and_wait(Epoch(1), [NO_OP; 10_000]).unwrap();
         let error = log.append_records(Epoch(1), [NO_OP; 10_001]).unwrap_err();
@@ -37,21 +36,21 @@ on_every_backend! {
             log.append_and_wait(Epoch(1), big_batch(0, 1, 3 * MIB)).unwrap();
         }
 
-        let from_memory = log.read_blocking(Offset(0), Isolation::Uncommitted, NO_LIMIT).unwrap();
+        let from_memory = wait(log.read(Offset(0), Isolation::Uncommitted, NO_LIMIT)).unwrap();
         assert_eq!(from_memory.next, Offset(2));
         log.close_blocking().unwrap();
 
         let (log, _) = place.open();
-        let from_disk = log.answer_fetch_blocking(EpochEnd { epoch: Epoch(0), end_offset: Offset(0) }, NO_LIMIT);
+        let from_disk = wait(log.answer_fetch(EpochEnd { epoch: Epoch(0), end_offset: Offset(0) }, NO_LIMIT));
         assert!(matches!(from_disk, Ok(FetchAnswer::Records { bytes, .. }) if bytes == from_memory.bytes));
 
         log.update_high_watermark(Offset(3));
         let mut writer = log.create_snapshot_blocking(id(3, 1)).unwrap();
         for _ in 0..3 {
-            writer.append_batch_blocking(big_batch(0, 1, 3 * MIB)).unwrap();
+            wait(writer.append_batch(big_batch(0, 1, 3 * MIB))).unwrap();
         }
         writer.freeze_blocking().unwrap();
-        assert_eq!(log.snapshot_bytes_blocking(id(3, 1), 0, NO_LIMIT).unwrap().bytes.len(), 8 * MIB);
+        assert_eq!(wait(log.snapshot_bytes(id(3, 1), 0, NO_LIMIT)).unwrap().bytes.len(), 8 * MIB);
     }
 
     fn a_huge_batch_stopped_the_cluster(place: &Place) {
@@ -85,7 +84,7 @@ on_every_backend! {
         fresh(place, &[big_batch(0, 1, 9 << 20), batch(1, 1, 1)].concat());
         let (log, _) = place.open();
         assert_eq!(log.end_offset(), Offset(2));
-        let fetched = log.read_blocking(Offset(0), Isolation::Uncommitted, 100).unwrap();
+        let fetched = wait(log.read(Offset(0), Isolation::Uncommitted, 100)).unwrap();
         assert!(fetched.bytes.len() > 9 << 20);
     }
 }

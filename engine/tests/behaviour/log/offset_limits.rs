@@ -1,9 +1,9 @@
 //! Offsets near 2^63, in file names and in files.
 
 use crate::support::sim_node::{machine, open, try_open};
-use crate::support::{batch, chain};
-use kraftlog::bare_log::OpenError;
-use kraftlog::{Epoch, EpochEnd, LogConfig, Offset};
+use crate::support::{NO_OP, batch, chain};
+use kraftlog::bare_log::{AppendError, OpenError};
+use kraftlog::{Epoch, EpochEnd, ErrorKind, LogConfig, Offset};
 use kraftlog_codecs::batch::patch_offset_and_epoch;
 use kraftlog_io::sim::Latency;
 
@@ -43,15 +43,21 @@ fn an_impossible_end_of_an_epoch_truncates_nothing() {
 }
 
 #[test]
-fn a_queue_without_limit_takes_every_size() {
+fn a_full_queue_says_so_and_an_append_can_wait_for_it() {
     let machine = machine(Latency::None);
     machine.block_on(async {
         let mut config = LogConfig::default();
-        config.queue_bytes_max = usize::MAX;
+        config.queue_bytes_max = 100;
         let (log, _) = try_open(&machine, config).await.unwrap();
-        let first = log.reserve(10).await;
-        let waits = crate::support::sim_node::both(log.reserve(usize::MAX), async { drop(first) }).await;
-        drop(waits);
-        drop(log.reserve(10).await);
+        log.initialize_leader_epoch(Epoch(1)).await.unwrap();
+        let first = log.append_records(Epoch(1), [NO_OP]).unwrap();
+
+        let error = log.append_records(Epoch(1), [NO_OP]).unwrap_err();
+        assert!(matches!(error, AppendError::QueueFull { waiting: 72, limit: 100 }), "{error}");
+        assert_eq!(error.kind(), ErrorKind::Retry);
+
+        let second = log.append_records_when_possible(Epoch(1), [NO_OP]).await.unwrap();
+        assert!(first.is_settled());
+        assert_eq!(second.durable().await.unwrap().first, Offset(1));
     });
 }

@@ -1,6 +1,6 @@
 //! Prepared space never makes the active segment longer than a segment, or a file of this process, may become.
 
-use crate::support::{Place, Way, big_batch, chain, run_on};
+use crate::support::{Place, Way, big_batch, chain, run_on, wait};
 use kraftlog::bare_log::AppendError;
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, Preallocation};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -12,7 +12,7 @@ fn leader(place: &Place, preallocation: Preallocation, segment_bytes_max: u64) -
     let mut config = LogConfig::default();
     (config.preallocation, config.segment_bytes_max) = (preallocation, segment_bytes_max);
     let log = place.open_with(config).0;
-    log.initialize_leader_epoch_blocking(Epoch(1)).unwrap();
+    wait(log.initialize_leader_epoch(Epoch(1))).unwrap();
     log
 }
 

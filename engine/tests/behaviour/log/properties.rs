@@ -1,7 +1,7 @@
 //! Each key of the metadata log in `server.properties` changes what the log does.
 
 use crate::support::snapshots::numbered;
-use crate::support::{Place, batch, batch_at, big_batch};
+use crate::support::{Place, batch, batch_at, big_batch, wait};
 use kraftlog::bare_log::AppendError;
 use kraftlog::node::NodeConfig;
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, SnapshotId};
@@ -41,11 +41,11 @@ const SHOWN: [Shown; 8] = [
     }),
     ("metadata.max.retention.bytes", "1", |place, log| {
         two_snapshots(log, now(place));
-        log.clean_blocking().unwrap() == Offset(2)
+        wait(log.clean()).unwrap() == Offset(2)
     }),
     ("metadata.max.retention.ms", "3600000", |place, log| {
         two_snapshots(log, now(place) - 3_601_000);
-        log.clean_blocking().unwrap() == Offset(2)
+        wait(log.clean()).unwrap() == Offset(2)
     }),
     ("internal.metadata.max.batch.size.in.bytes", "1000", |_, log| {
         matches!(
@@ -79,7 +79,7 @@ fn open(place: &Place, properties: &Properties) -> MetadataLog {
     assert!(unknown.is_empty(), "{unknown:?}");
     config.clean_every_ms = 0;
     let (log, _) = place.open_with(config);
-    log.initialize_leader_epoch_blocking(Epoch(1)).unwrap();
+    wait(log.initialize_leader_epoch(Epoch(1))).unwrap();
     log
 }
 

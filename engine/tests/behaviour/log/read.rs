@@ -1,6 +1,6 @@
 //! Reads, rolls and index files.
 
-use crate::support::{append, batch, batch_at, big_batch, lead};
+use crate::support::{append, batch, batch_at, big_batch, lead, wait};
 use kraftlog::bare_log::{Isolation, ReadError};
 use kraftlog::{Epoch, ErrorKind, LogConfig, Offset};
 use kraftlog_codecs::index::OffsetIndex;
@@ -19,15 +19,15 @@ on_every_backend! {
         for _ in 0..4 {
             append(&log, 1, 5).durable_blocking().unwrap();
         }
-        assert!(log.read_blocking(Offset(0), Isolation::Committed, 1000).unwrap().bytes.is_empty());
+        assert!(wait(log.read(Offset(0), Isolation::Committed, 1000)).unwrap().bytes.is_empty());
         log.update_high_watermark(Offset(10));
-        let fetched = log.read_blocking(Offset(7), Isolation::Committed, usize::MAX).unwrap();
+        let fetched = wait(log.read(Offset(7), Isolation::Committed, usize::MAX)).unwrap();
         assert_eq!((fetched.start, fetched.next), (Offset(5), Offset(10)));
         assert_eq!(fetched.bytes, batch(5, 1, 5));
-        let fetched = log.read_blocking(Offset(7), Isolation::Uncommitted, usize::MAX).unwrap();
+        let fetched = wait(log.read(Offset(7), Isolation::Uncommitted, usize::MAX)).unwrap();
         assert_eq!((fetched.start, fetched.next), (Offset(5), Offset(20)));
-        assert!(log.read_blocking(Offset(20), Isolation::Uncommitted, 10).unwrap().bytes.is_empty());
-        let error = log.read_blocking(Offset(21), Isolation::Uncommitted, 10).unwrap_err();
+        assert!(wait(log.read(Offset(20), Isolation::Uncommitted, 10)).unwrap().bytes.is_empty());
+        let error = wait(log.read(Offset(21), Isolation::Uncommitted, 10)).unwrap_err();
         assert!(matches!(error, ReadError::OutOfRange { end: Offset(20), .. }), "{error}");
     }
 
@@ -35,9 +35,9 @@ on_every_backend! {
         let (log, _) = place.open();
         lead(&log, 1, 2);
         let one = batch(0, 1, 1).len();
-        assert_eq!(log.read_blocking(Offset(0), Isolation::Uncommitted, 1).unwrap().bytes.len(), one);
-        assert_eq!(log.read_blocking(Offset(0), Isolation::Uncommitted, 2 * one - 1).unwrap().bytes.len(), one);
-        assert_eq!(log.read_blocking(Offset(0), Isolation::Uncommitted, 2 * one).unwrap().bytes.len(), 2 * one);
+        assert_eq!(wait(log.read(Offset(0), Isolation::Uncommitted, 1)).unwrap().bytes.len(), one);
+        assert_eq!(wait(log.read(Offset(0), Isolation::Uncommitted, 2 * one - 1)).unwrap().bytes.len(), one);
+        assert_eq!(wait(log.read(Offset(0), Isolation::Uncommitted, 2 * one)).unwrap().bytes.len(), 2 * one);
     }
 
     fn memory_and_disk_give_the_same_bytes(place: &Place) {
@@ -50,7 +50,7 @@ on_every_backend! {
         let end = log.end_offset();
         let mut from_memory = Vec::new();
         for at in 0..end.0 {
-            let fetched = log.read_blocking(Offset(at), Isolation::Uncommitted, 1000).unwrap();
+            let fetched = wait(log.read(Offset(at), Isolation::Uncommitted, 1000)).unwrap();
             assert!(fetched.start <= Offset(at) && Offset(at) < fetched.next);
             from_memory.push(fetched);
         }
@@ -59,7 +59,7 @@ on_every_backend! {
         let (log, _) = place.open();
         for (at, expected) in from_memory.iter().enumerate() {
             let at = Offset(i64::try_from(at).unwrap());
-            assert_eq!(&log.read_blocking(at, Isolation::Uncommitted, 1000).unwrap(), expected);
+            assert_eq!(&wait(log.read(at, Isolation::Uncommitted, 1000)).unwrap(), expected);
         }
         assert_eq!(log.metrics().reads_from_memory(), 0);
     }
@@ -70,13 +70,13 @@ on_every_backend! {
         for _ in 0..1000 {
             drop(append(&log, 1, 1));
         }
-        log.flush_blocking().unwrap();
+        wait(log.flush()).unwrap();
         let per_segment = 20_000 / batch(0, 1, 1).len();
         assert_eq!(log.metrics().segments_rolled() as usize, 999 / per_segment);
         let mut next = Offset(0);
         let mut all = Vec::new();
         while next < log.end_offset() {
-            let fetched = log.read_blocking(next, Isolation::Uncommitted, 5000).unwrap();
+            let fetched = wait(log.read(next, Isolation::Uncommitted, 5000)).unwrap();
             assert_eq!(fetched.start, next);
             all.extend_from_slice(&fetched.bytes);
             next = fetched.next;
@@ -87,7 +87,7 @@ on_every_backend! {
         let (log, report) = place.open_with(small_segments());
         assert_eq!(report.segments, 1 + 999 / per_segment, "{report}");
         assert_eq!(log.end_offset(), Offset(1000));
-        assert_eq!(log.read_blocking(Offset(500), Isolation::Uncommitted, 1).unwrap().bytes, batch(500, 1, 1));
+        assert_eq!(wait(log.read(Offset(500), Isolation::Uncommitted, 1)).unwrap().bytes, batch(500, 1, 1));
     }
 
     fn a_segment_is_rolled_when_a_batch_is_much_younger(place: &Place) {
@@ -114,7 +114,7 @@ on_every_backend! {
         log.close_blocking().unwrap();
 
         let (log, _) = place.open_with(config);
-        assert_eq!(log.truncate_to_blocking(Offset(1)).unwrap(), Offset(1));
+        assert_eq!(wait(log.truncate_to(Offset(1))).unwrap(), Offset(1));
         assert!(!place.exists(&place.segment(1)));
         let bytes = batch_at(1, 2, 1, 9000);
         log.append_as_follower(Epoch(2), bytes).unwrap().ticket().unwrap().durable_blocking().unwrap();
@@ -165,7 +165,7 @@ on_every_backend! {
             for bytes_max in [1, 3 * one, usize::MAX] {
                 let mut next = Offset(0);
                 let error = loop {
-                    match log.read_blocking(next, Isolation::Uncommitted, bytes_max) {
+                    match wait(log.read(next, Isolation::Uncommitted, bytes_max)) {
                         Ok(fetched) => {
                             assert_eq!(fetched.start, next, "bit {bit}");
                             assert!(fetched.next > next, "bit {bit}: a read at {next} returned nothing");
@@ -184,7 +184,7 @@ on_every_backend! {
                 );
             }
             // A read that begins in the middle of the damaged batch.
-            assert_eq!(log.read_blocking(Offset(22), Isolation::Uncommitted, 1).unwrap_err().kind(), ErrorKind::Corrupt);
+            assert_eq!(wait(log.read(Offset(22), Isolation::Uncommitted, 1)).unwrap_err().kind(), ErrorKind::Corrupt);
             log.close_blocking().unwrap();
         }
     }
@@ -206,14 +206,14 @@ on_every_backend! {
             place.put_segment(0, &rotten);
             let (log, _) = place.open();
             for asked in [last, last + 1] {
-                let read = log.read_blocking(Offset(asked), Isolation::Uncommitted, 1);
+                let read = wait(log.read(Offset(asked), Isolation::Uncommitted, 1));
                 let ReadError::CorruptBatch { .. } = read.unwrap_err() else { panic!("base {base}, asked {asked}") };
             }
             log.close_blocking().unwrap();
         }
         place.put_segment(0, &sound);
         let (log, _) = place.open();
-        assert_eq!(log.read_blocking(Offset(last), Isolation::Uncommitted, 1).unwrap().start, Offset(last - 4));
+        assert_eq!(wait(log.read(Offset(last), Isolation::Uncommitted, 1)).unwrap().start, Offset(last - 4));
     }
 
     // "Corrupt index found ... non-zero size but last offset no larger than base offset": they are rebuilt, and reads are right.
@@ -239,7 +239,7 @@ on_every_backend! {
             assert_eq!(place.read_segment(0), log_bytes);
             assert_eq!(report.indexes_rebuilt.len(), usize::from(bytes.is_some()), "{report}");
             for at in 0..7 {
-                let fetched = log.read_blocking(Offset(at), Isolation::Uncommitted, 1).unwrap();
+                let fetched = wait(log.read(Offset(at), Isolation::Uncommitted, 1)).unwrap();
                 assert!(fetched.start.0 <= at && at < fetched.next.0);
             }
             drop(log);

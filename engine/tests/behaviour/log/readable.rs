@@ -2,7 +2,7 @@
 
 use crate::support::answer::answer;
 use crate::support::sim_node::{leader, machine};
-use crate::support::{append, batch, batch_at, lead};
+use crate::support::{append, batch, batch_at, lead, wait};
 use kraftlog::bare_log::{AppendError, Isolation};
 use kraftlog::{LogConfig, Offset};
 use kraftlog_io::Op;
@@ -45,7 +45,7 @@ fn the_watch_of_another_log_is_a_bug() {
     let machines = [machine(Latency::None), machine(Latency::None)];
     let [log, other] = machines.each_ref().map(|machine| machine.block_on(leader(machine)));
 
-    let _ = append(&log, 1, 1).readable_blocking(&other.watch());
+    let _ = wait(append(&log, 1, 1).readable(&other.watch()));
 }
 
 on_every_backend! {
@@ -56,13 +56,13 @@ on_every_backend! {
         config.tail_cache_bytes_max = batch(0, 1, 1).len();
         let (log, _) = place.open_with(config);
         let watch = log.watch();
-        let read = |from| log.read_blocking(Offset(from), Isolation::Uncommitted, 1 << 20).unwrap().bytes;
+        let read = |from| wait(log.read(Offset(from), Isolation::Uncommitted, 1 << 20)).unwrap().bytes;
         lead(&log, 1, 1);
 
         let (release, released) = answer();
         *faults.before_append.lock().unwrap() = Some(Box::pin(released.get()));
         let ticket = append(&log, 1, 1);
-        ticket.readable_blocking(&watch).unwrap();
+        wait(ticket.readable(&watch)).unwrap();
         // A read from the file would return this other batch.
         place.patch(&place.segment(0), batch(0, 1, 1).len(), &batch_at(1, 1, 1, 5));
         assert_eq!((read(0), read(1)), (batch(0, 1, 1).into(), batch(1, 1, 1).into()));
@@ -74,7 +74,7 @@ on_every_backend! {
 
         // This group is too large for the cache, so it is readable only after its write. That write fails.
         faults.full.store(true, Ordering::SeqCst);
-        assert!(matches!(append(&log, 1, 2).readable_blocking(&watch), Err(AppendError::NoSpace { .. })));
+        assert!(matches!(wait(append(&log, 1, 2).readable(&watch)), Err(AppendError::NoSpace { .. })));
     }
 
     fn a_failed_write_of_a_published_group_fences_the_log(place: &Place) {
@@ -85,7 +85,7 @@ on_every_backend! {
 
         faults.full.store(true, Ordering::SeqCst);
         assert!(matches!(append(&log, 1, 1).durable_blocking(), Err(AppendError::Fenced(_))));
-        assert!(log.read_blocking(Offset(1), Isolation::Uncommitted, 1).unwrap().bytes.is_empty());
+        assert!(wait(log.read(Offset(1), Isolation::Uncommitted, 1)).unwrap().bytes.is_empty());
 
         drop(log);
         faults.full.store(false, Ordering::SeqCst);
@@ -100,10 +100,10 @@ on_every_backend! {
 
         faults.full.store(true, Ordering::SeqCst);
         let failed = append(&log, 1, 1);
-        assert!(matches!(failed.readable_blocking(&watch), Err(AppendError::NoSpace { .. })));
+        assert!(matches!(wait(failed.readable(&watch)), Err(AppendError::NoSpace { .. })));
 
         faults.full.store(false, Ordering::SeqCst);
-        assert_eq!(append(&log, 1, 1).readable_blocking(&watch).unwrap().first, Offset(1));
-        assert!(matches!(failed.readable_blocking(&watch), Err(AppendError::NoSpace { .. })));
+        assert_eq!(wait(append(&log, 1, 1).readable(&watch)).unwrap().first, Offset(1));
+        assert!(matches!(wait(failed.readable(&watch)), Err(AppendError::NoSpace { .. })));
     }
 }

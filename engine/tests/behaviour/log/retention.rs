@@ -2,7 +2,9 @@
 
 use crate::support::sim_node::{disks_during, in_lane, machine, part, try_open, used_bytes};
 use crate::support::snapshots::{checkpoint_names, numbered};
-use crate::support::{Place, append, append_from_leader, batch_at, big_batch, chain, voters, voters_batch};
+use crate::support::{
+    Place, append, append_from_leader, batch_at, big_batch, chain, voters, voters_batch, wait,
+};
 use kraftlog::bare_log::{DeleteError, Isolation, ReadError};
 use kraftlog::snapshot::SnapshotError;
 use kraftlog::{Epoch, ErrorKind, LogConfig, MetadataLog, Offset, Preallocation, SnapshotId};
@@ -44,7 +46,7 @@ async fn write_snapshot(log: &MetadataLog, end: i64, records: u16) {
 /// A log of 12 records in segments 0, 3, 6, and 9, with snapshots at these offsets.
 fn lived(place: &Place, config: LogConfig, snapshots: &[i64]) -> MetadataLog {
     let (log, _) = place.open_with(config);
-    log.initialize_leader_epoch_blocking(Epoch(1)).unwrap();
+    wait(log.initialize_leader_epoch(Epoch(1))).unwrap();
     place.run(async {
         for end in snapshots {
             write_snapshot(&log, *end, 1).await;
@@ -71,17 +73,17 @@ fn flip_a_bit(place: &Place, path: &Path) {
 on_every_backend! {
     fn the_log_starts_at_the_snapshot_and_older_files_are_gone(place: &Place) {
         let log = lived(place, small_segments(), &[4, 7]);
-        assert_eq!(log.delete_before_blocking(id(7)).unwrap(), Offset(7));
+        assert_eq!(wait(log.delete_before(id(7))).unwrap(), Offset(7));
         assert_eq!(segments(place), ["06", "09"], "segment 6 contains the log start");
         assert_eq!(log.metrics().segments_removed(), 2);
         assert_eq!(checkpoint_names(place), [format!("{}.checkpoint", id(7))]);
         assert!(matches!(
-            log.read_blocking(Offset(6), Isolation::Committed, 1),
+            wait(log.read(Offset(6), Isolation::Committed, 1)),
             Err(ReadError::OutOfRange { start: Offset(7), .. })
         ));
-        assert_eq!(log.read_blocking(Offset(7), Isolation::Committed, 1).unwrap().start, Offset(7));
+        assert_eq!(wait(log.read(Offset(7), Isolation::Committed, 1)).unwrap().start, Offset(7));
         let generation = log.ends().generation;
-        assert_eq!(log.delete_before_blocking(id(7)).unwrap(), Offset(7), "again");
+        assert_eq!(wait(log.delete_before(id(7))).unwrap(), Offset(7), "again");
         assert_eq!(log.ends().generation, generation, "nothing was removed");
         append(&log, 1, 1).durable_blocking().unwrap();
         log.close_blocking().unwrap();
@@ -93,7 +95,7 @@ on_every_backend! {
 
     fn the_log_start_inside_of_the_first_segment_survives_a_restart(place: &Place) {
         let log = lived(place, small_segments(), &[2]);
-        assert_eq!(log.delete_before_blocking(id(2)).unwrap(), Offset(2));
+        assert_eq!(wait(log.delete_before(id(2))).unwrap(), Offset(2));
         assert_eq!(segments(place).len(), 4);
         // At once, not only at close.
         assert!(place.read_text(&place.part().join("kraftlog.state")).contains("\nstart 2\n"));
@@ -110,17 +112,16 @@ on_every_backend! {
 
     fn a_snapshot_that_cannot_replace_the_records_removes_nothing(place: &Place) {
         let log = lived(place, small_segments(), &[4]);
-        let unknown = log.delete_before_blocking(id(7)).unwrap_err();
+        let unknown = wait(log.delete_before(id(7))).unwrap_err();
         assert!(matches!(unknown, DeleteError::Unknown { .. }), "{unknown}");
         log.close_blocking().unwrap();
         // After a restart, its checksums must be checked again.
         flip_a_bit(place, &place.part().join(format!("{}.checkpoint", id(4))));
         let (log, _) = place.open_with(small_segments());
-        let error = log.delete_before_blocking(id(4)).unwrap_err();
+        let error = wait(log.delete_before(id(4))).unwrap_err();
         assert!(matches!(error, DeleteError::Snapshot(SnapshotError::Invalid { .. })), "{}", chain(&error));
         assert_eq!(error.kind(), ErrorKind::Corrupt);
         assert_eq!((log.start_offset(), segments(place).len()), (Offset(0), 4));
-        assert_eq!(log.cleaning_failure().unwrap().count, 1);
         assert_eq!(log.metrics().cleanings_failed(), 1);
     }
 
@@ -133,9 +134,9 @@ on_every_backend! {
         let mut config = small_segments();
         config.retention_bytes = Some(1);
         let (log, _) = place.open_with(config);
-        let error = log.delete_before_blocking(other).unwrap_err();
+        let error = wait(log.delete_before(other)).unwrap_err();
         assert!(matches!(error, DeleteError::WrongEpoch { epoch: Epoch(1), .. }), "{error}");
-        assert_eq!(log.clean_blocking().unwrap(), Offset(0));
+        assert_eq!(wait(log.clean()).unwrap(), Offset(0));
         assert_eq!(segments(place).len(), 4);
     }
 
@@ -143,9 +144,9 @@ on_every_backend! {
         let mut config = small_segments();
         config.retention_bytes = Some(12_000);
         let log = lived(place, config, &[4, 7, 10]);
-        assert_eq!(log.clean_blocking().unwrap(), Offset(10));
+        assert_eq!(wait(log.clean()).unwrap(), Offset(10));
         assert_eq!(segments(place), ["09"]);
-        assert_eq!(log.clean_blocking().unwrap(), Offset(10), "the newest snapshot stays");
+        assert_eq!(wait(log.clean()).unwrap(), Offset(10), "the newest snapshot stays");
 
         let place = &place.another();
         let batch = big_batch(0, 1, 2000).len() as u64;
@@ -153,12 +154,12 @@ on_every_backend! {
         // Without the first two segments and the first snapshot, the rest fits.
         config.retention_bytes = Some(6 * batch + 1000);
         let log = lived(place, config, &[4, 7, 10]);
-        assert_eq!(log.clean_blocking().unwrap(), Offset(7));
+        assert_eq!(wait(log.clean()).unwrap(), Offset(7));
         assert_eq!(segments(place), ["06", "09"]);
 
         let place = &place.another();
         let log = lived(place, small_segments(), &[4, 7]);
-        assert_eq!(log.clean_blocking().unwrap(), Offset(0), "nothing is too large");
+        assert_eq!(wait(log.clean()).unwrap(), Offset(0), "nothing is too large");
     }
 
     fn the_age_decides_as_in_kafka(place: &Place) {
@@ -170,7 +171,7 @@ on_every_backend! {
             config.retention_ms = retention_ms;
             let log = lived(place, config, &[4, 7]);
             place.run(place.rt.sleep(Duration::from_millis(2)));
-            assert_eq!(log.clean_blocking().unwrap(), Offset(start), "{retention_ms:?}");
+            assert_eq!(wait(log.clean()).unwrap(), Offset(start), "{retention_ms:?}");
         }
     }
 
@@ -178,16 +179,16 @@ on_every_backend! {
         let mut config = small_segments();
         config.retention_bytes = Some(1);
         let log = lived(place, config, &[4, 7, 10]);
-        log.snapshot_bytes_blocking(id(7), 0, 10).unwrap();
-        assert_eq!(log.clean_blocking().unwrap(), Offset(7), "the follower continues there");
-        let error = log.delete_before_blocking(id(10)).unwrap_err();
+        wait(log.snapshot_bytes(id(7), 0, 10)).unwrap();
+        assert_eq!(wait(log.clean()).unwrap(), Offset(7), "the follower continues there");
+        let error = wait(log.delete_before(id(10))).unwrap_err();
         assert!(matches!(error, DeleteError::Fetched { .. }), "{error}");
-        assert!(log.snapshot_bytes_blocking(id(7), 10, 10).is_ok());
+        assert!(wait(log.snapshot_bytes(id(7), 10, 10)).is_ok());
     }
 
     fn a_reader_that_has_begun_can_finish(place: &Place) {
         let (log, _) = place.open_with(small_segments());
-        log.initialize_leader_epoch_blocking(Epoch(1)).unwrap();
+        wait(log.initialize_leader_epoch(Epoch(1))).unwrap();
         place.run(async {
             append_until(&log, 4).await;
             let mut writer = log.create_snapshot(id(4)).await.unwrap();
@@ -213,8 +214,8 @@ on_every_backend! {
         let mut config = small_segments();
         config.tail_cache_bytes_max = 0;
         let log = lived(place, config, &[4, 10]);
-        log.read_blocking(Offset(1), Isolation::Committed, 1).unwrap();
-        assert_eq!(log.delete_before_blocking(id(10)).unwrap(), Offset(10));
+        wait(log.read(Offset(1), Isolation::Committed, 1)).unwrap();
+        assert_eq!(wait(log.delete_before(id(10))).unwrap(), Offset(10));
         let dir = place.part().to_string_lossy().into_owned();
         if !cfg!(target_os = "linux") {
             return kraftlog_not_run::not_run!("only Linux lists the open files in /proc");
@@ -256,18 +257,18 @@ on_every_backend! {
         config.retention_bytes = Some(1);
         config.clean_every_ms = 2;
         let (log, _) = place.open_with(config);
-        place.wait_until(|| log.cleaning_failure().is_some_and(|failure| failure.count > 6));
-        let cause = log.cleaning_failure().unwrap().cause;
+        place.wait_until(|| log.metrics().cleanings_failed() > 6);
+        let cause = wait(log.clean()).unwrap_err();
         assert!(matches!(cause, DeleteError::Snapshot(SnapshotError::Invalid { .. })), "{}", chain(&cause));
         assert_eq!((log.start_offset(), segments(place).len()), (Offset(0), 4));
         // A newer snapshot replaces the damaged one.
-        log.initialize_leader_epoch_blocking(Epoch(2)).unwrap();
+        wait(log.initialize_leader_epoch(Epoch(2))).unwrap();
         append(&log, 2, 1).durable_blocking().unwrap();
         log.update_high_watermark(log.end_offset());
         let mut writer = log.create_snapshot_blocking(SnapshotId::new(13, 2)).unwrap();
         writer.append_blocking(&[numbered(1)]).unwrap();
         writer.freeze_blocking().unwrap();
-        place.wait_until(|| log.start_offset() == Offset(13) && log.cleaning_failure().is_none());
+        place.wait_until(|| log.start_offset() == Offset(13));
     }
 }
 

@@ -351,7 +351,7 @@ async fn fetch_without_id(leader: &Member, node: &Member) {
 
 fn start_node(place: &Place, config: NodeConfig) -> Result<Node, StartError> {
     let rt = Arc::clone(&place.rt);
-    place.run(Node::start_with_rt(config, StartOptions::default(), rt, place.backend.clone()))
+    place.run(crate::support::start_node(config, StartOptions::default(), rt, place.backend.clone()))
 }
 
 fn answer(id: &str) -> LearnedClusterId {

@@ -1,6 +1,7 @@
 //! Votes, pre-votes, campaigns, and what a node remembers of them.
 
 use super::nodes::*;
+use crate::support::wait;
 use futures_util::FutureExt;
 use kraftlog::codecs::uuid::Uuid;
 use kraftlog::prelude::*;
@@ -75,7 +76,7 @@ on_every_backend! {
     fn half_of_the_voters_are_no_majority_and_change_nothing(place: &Place) {
         let [one, two, three, four] = voters(place);
         drop(place.run(lead(&one, &[&two, &three, &four])));
-        let stored = || [&one, &two].map(|node| node.unchecked_log().quorum_state().read_blocking().unwrap());
+        let stored = || [&one, &two].map(|node| wait(node.unchecked_log().quorum_state().read()).unwrap());
         let before = stored();
 
         assert!(place.run(campaign(&one, &[&two])).is_none());

@@ -1,7 +1,7 @@
 //! When records are committed, which are refused, and how a leadership ends.
 
 use super::nodes::*;
-use crate::support::Place;
+use crate::support::{Place, wait};
 use futures_util::FutureExt;
 use futures_util::future::{join, join3};
 use kraftlog::bare_log::{AppendError, Isolation};
@@ -203,7 +203,7 @@ on_every_backend! {
             let partition = PartitionRecord { partition_id: 0, topic_id: topic("a").topic_id, ..PartitionRecord::default() };
             let end = place.run(leadership.append([MetadataRecord::from(topic("a")), partition.into()]).unwrap().committed()).unwrap();
 
-            let read = one.unchecked_log().read_blocking(end - 1, Isolation::Committed, 1).unwrap();
+            let read = wait(one.unchecked_log().read(end - 1, Isolation::Committed, 1)).unwrap();
             let last = read.records().last().unwrap().unwrap();
             assert_eq!(MetadataRecord::decode(last.payload()).unwrap().version, version);
             assert_eq!(leadership.append([ClearElrRecord::default()]).is_ok(), release == "4.1");

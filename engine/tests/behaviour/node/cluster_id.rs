@@ -1,7 +1,7 @@
 //! Learning the cluster id: one write at a time, and durable when the call returns `Ok`. A data directory may fail, the metadata
 //! directory may not.
 
-use crate::support::broker_config;
+use crate::support::{broker_config, start_node};
 use kraftlog::node::{ControllerAnswer, LearnError, LearnedClusterId, Node, StartOptions};
 use kraftlog::{ErrorKind, Offset};
 use kraftlog_io::Op;
@@ -28,7 +28,7 @@ fn machine(seed: u64) -> Machine {
 }
 
 async fn start(machine: &Machine) -> Node {
-    let started = Node::start_with_rt(
+    let started = start_node(
         broker_config(DATA_DIR, METADATA_DIR),
         StartOptions::default(),
         machine.rt(),

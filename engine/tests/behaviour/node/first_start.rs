@@ -1,9 +1,9 @@
 //! A first start that a kill or a power cut interrupts. The next start must complete it.
 
 use crate::faults::failed_writes::{batch, machine, open};
-use crate::support::broker_config;
 use crate::support::sim_node::DIR;
-use kraftlog::node::{ControllerAnswer, LearnedClusterId, Node, StartOptions};
+use crate::support::{broker_config, start_node};
+use kraftlog::node::{ControllerAnswer, LearnedClusterId, StartOptions};
 use kraftlog::{Epoch, Offset};
 use kraftlog_io::Op;
 use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
@@ -20,7 +20,7 @@ fn an_interrupted_first_start_is_finished_by_the_next_one() {
     machine.disk().make_dir(Path::new("/srv/metadata")).unwrap();
     let start = async || {
         let config = broker_config("/srv/data", "/srv/metadata");
-        Node::start_with_rt(config, StartOptions::default(), machine.rt(), machine.backend()).await
+        start_node(config, StartOptions::default(), machine.rt(), machine.backend()).await
     };
     machine.block_on(async {
         let node = start().await.unwrap_or_else(|error| panic!("{error}"));

@@ -1,8 +1,8 @@
 //! A new cluster of three controllers, whose id is in the metadata log (KIP-1262). Only the first one was formatted. The others
 //! start from empty directories, learn the id from the committed record, and keep it.
 
-use crate::support::chain;
 use crate::support::sim_node::in_lane;
+use crate::support::{chain, start_node};
 use kraftlog::bare_log::{FetchOutcome, Replayed};
 use kraftlog::bootstrap::ReplayedState;
 use kraftlog::format::{FormatPlan, FormatRequest, QuorumArgument};
@@ -56,7 +56,7 @@ struct Member {
 impl Member {
     async fn start(machine: &Machine, node: i32) -> Member {
         let options = StartOptions::default();
-        let started = Node::start_with_rt(config(node), options, machine.rt(), machine.backend()).await;
+        let started = start_node(config(node), options, machine.rt(), machine.backend()).await;
         let node = started.unwrap_or_else(|error| panic!("start of node {node}: {}", chain(&error)));
         let (log, _) = node.open_log().await.unwrap();
         Member { node, log }

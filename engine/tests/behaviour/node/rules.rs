@@ -1,6 +1,6 @@
 //! Every state of `meta.properties` that a start can find, for every role of a node: started, or refused without a change.
 
-use crate::support::{Place, chain, fixtures};
+use crate::support::{Place, chain, fixtures, start_node};
 use kraftlog::bare_log::{OpenError, Role};
 use kraftlog::node::{Node, NodeConfig, StartError, StartFindings, StartOptions, StartRole, StartWarning};
 use kraftlog::{LogConfig, Voter, VoterSet};
@@ -227,7 +227,7 @@ fn start(place: &Place, kind: &Kind, cluster_id: Option<&str>) -> Result<Node, S
     let mut options = StartOptions::default();
     options.cluster_id = cluster_id.map(str::to_owned);
     let (rt, backend) = (Arc::clone(&place.rt), place.backend.clone());
-    place.run(Node::start_with_rt(kind.config(place), options, rt, backend))
+    place.run(start_node(kind.config(place), options, rt, backend))
 }
 
 fn check(place: &Place, kind: &Kind, row: &Row, given: Option<&str>, expected: Outcome) {

@@ -1,6 +1,6 @@
 //! Start of a node: the identity of all its log directories.
 
-use crate::support::Place;
+use crate::support::{Place, start_node};
 use kraftlog::bare_log::Role;
 use kraftlog::node::{Node, NodeConfig, StartError, StartOptions};
 use kraftlog::{ErrorKind, NodeId};
@@ -54,7 +54,7 @@ impl Dirs {
 
     fn start_with(&self, config: NodeConfig, options: StartOptions) -> Result<Node, StartError> {
         let (rt, backend) = (Arc::clone(&self.0.rt), self.0.backend.clone());
-        self.0.run(Node::start_with_rt(config, options, rt, backend))
+        self.0.run(start_node(config, options, rt, backend))
     }
 
     fn start(&self, dirs: &[&str]) -> Result<Node, StartError> {

@@ -3,7 +3,7 @@
 use crate::support::follower::id;
 use crate::support::sim_node::{crashes, disks_during, machine, try_open};
 use crate::support::snapshots::write_snapshot;
-use crate::support::{NO_OP, chain, lead};
+use crate::support::{NO_OP, chain, lead, wait};
 use kraftlog::bare_log::{Isolation, Scanned};
 use kraftlog::{Epoch, LogConfig, Offset};
 use kraftlog_io::Op;
@@ -16,7 +16,7 @@ on_every_backend! {
         let mut config = LogConfig::default();
         (config.segment_bytes_max, config.retention_ms, config.clean_every_ms) = (9000, Some(3_600_000), 0);
         let (log, _) = place.open_with(config.clone());
-        log.initialize_leader_epoch_blocking(Epoch(1)).unwrap();
+        wait(log.initialize_leader_epoch(Epoch(1))).unwrap();
         for _ in 0..4 {
             // Batches of this moment, with index entries.
             log.append_records(Epoch(1), [NO_OP; 350]).unwrap().durable_blocking().unwrap();
@@ -38,8 +38,8 @@ on_every_backend! {
         let (log, report) = place.open_with(config);
         assert!(report.set_aside.is_empty() && report.torn_tail.is_none(), "{report}");
         log.update_high_watermark(end);
-        assert_eq!(log.clean_blocking().unwrap(), start);
-        let last = log.read_blocking(Offset(699), Isolation::Uncommitted, 1).unwrap();
+        assert_eq!(wait(log.clean()).unwrap(), start);
+        let last = wait(log.read(Offset(699), Isolation::Uncommitted, 1)).unwrap();
         assert_eq!((last.start, last.next), (Offset(350), Offset(700)));
         assert_eq!((log.end_offset(), place.read_segment(0)), (end, segment));
     }

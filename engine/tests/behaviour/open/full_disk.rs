@@ -1,7 +1,7 @@
 //! Opening a log on a disk without free space.
 
 use crate::support::sim_node::{disks_during, machine, part, state, try_open, used_bytes};
-use crate::support::{Place, append_from_leader, batch, big_batch, case, lead};
+use crate::support::{Place, append_from_leader, batch, big_batch, case, lead, wait};
 use kraftlog::bare_log::{Isolation, OpenError};
 use kraftlog::{Epoch, ErrorKind, LogConfig, Offset, Preallocation, SnapshotId};
 use kraftlog_io::Op;
@@ -14,7 +14,7 @@ fn count(place: &Place) -> usize {
     let (log, _) = place.open();
     let mut next = log.start_offset();
     while next < log.end_offset() {
-        next = log.read_blocking(next, Isolation::Uncommitted, 1000).unwrap().next;
+        next = wait(log.read(next, Isolation::Uncommitted, 1000)).unwrap().next;
     }
     usize::try_from(next.0).unwrap()
 }
@@ -28,7 +28,7 @@ on_every_backend! {
         log.close_blocking().unwrap();
         faults.full.store(true, SeqCst);
         let (log, report) = place.open();
-        let fetched = log.read_blocking(Offset(0), Isolation::Uncommitted, 1 << 20).unwrap();
+        let fetched = wait(log.read(Offset(0), Isolation::Uncommitted, 1 << 20)).unwrap();
         assert_eq!(fetched.next, Offset(10));
         let missing = report.no_space.as_ref().unwrap_or_else(|| panic!("{report}"));
         assert_eq!((missing.files.as_slice(), missing.bytes), (&[place.part().join("kraftlog.state")][..], 4096));
@@ -80,7 +80,7 @@ on_every_backend! {
         assert_eq!((torn.bytes, torn.kept.len(), log.end_offset()), (70, 0, Offset(10)));
         assert!(report.to_string().contains("there is no copy"), "{report}");
         assert_eq!(place.read(&newest), good);
-        assert_eq!(log.delete_before_blocking(SnapshotId::new(8, 1)).unwrap(), Offset(8));
+        assert_eq!(wait(log.delete_before(SnapshotId::new(8, 1))).unwrap(), Offset(8));
         assert!(segments().len() < before.len(), "{before:?}");
         // It can be written as soon as there is space, without another open.
         faults.full.store(false, SeqCst);

@@ -1,7 +1,7 @@
 //! One test for each row of the table in `engine/src/recover/mod.rs`.
 
 use super::state_file::{edit_state, remove_hints};
-use crate::support::{Place, append, batch, big_batch, case, chain, lead};
+use crate::support::{Place, append, batch, big_batch, case, chain, lead, wait};
 use kraftlog::bare_log::{Evidence, Isolation, OpenError, Role, Scanned};
 use kraftlog::{Epoch, ErrorKind, LogConfig, Offset, Preallocation};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
@@ -271,7 +271,7 @@ on_every_backend! {
         place.write(&place.part().join("00000000005000000000-0000000002.checkpoint"), case("fx-snapshot-4-2.hex"));
         let (log, _) = place.open();
         assert_eq!((log.start_offset(), log.end_offset()), (Offset(5_000_000_000), Offset(5_000_000_003)));
-        let fetched = log.read_blocking(Offset(5_000_000_001), Isolation::Uncommitted, 1).unwrap();
+        let fetched = wait(log.read(Offset(5_000_000_001), Isolation::Uncommitted, 1)).unwrap();
         assert!(fetched.start <= Offset(5_000_000_001) && fetched.next > Offset(5_000_000_001));
     }
 
@@ -287,7 +287,7 @@ on_every_backend! {
         assert_eq!((log.start_offset(), log.end_offset(), log.last_epoch()), (Offset(4), Offset(4), Epoch(2)));
         assert!(!place.exists(&place.segment(0)) && place.exists(&place.segment(4)));
         // The epoch of the snapshot counts as that of the log.
-        assert_eq!(log.initialize_leader_epoch_blocking(Epoch(2)).unwrap_err().kind(), ErrorKind::Refused);
+        assert_eq!(wait(log.initialize_leader_epoch(Epoch(2))).unwrap_err().kind(), ErrorKind::Refused);
         lead(&log, 3, 2);
         drop(log);
         let (log, _) = place.open();
@@ -300,7 +300,7 @@ on_every_backend! {
         lead(&log, 1, 0);
         for _ in 0..64 {
             drop(log.append_as_leader(Epoch(1), big_batch(0, 1, 1 << 20)).unwrap());
-            log.flush_blocking().unwrap();
+            wait(log.flush()).unwrap();
         }
         log.close_blocking().unwrap();
         faults.bytes_read.store(0, std::sync::atomic::Ordering::SeqCst);

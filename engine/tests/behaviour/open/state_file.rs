@@ -55,7 +55,7 @@ on_every_backend! {
             edit_state(place, |line| (!line.starts_with("control ")).then(|| line.replace("clean true", &format!("clean true\n{control}"))));
             let (log, report) = place.open();
             assert_eq!(report.scanned, Scanned::Tail, "{control:?}: {report}");
-            assert_eq!(log.kraft_version_at(Offset(5)).unwrap(), 1, "{control:?}");
+            assert_eq!(log.kraft_version(), 1, "{control:?}");
             log.close_blocking().unwrap();
         }
     }

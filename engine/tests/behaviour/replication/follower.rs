@@ -1,6 +1,6 @@
 //! Appending what a leader sent.
 
-use crate::support::{append, batch, big_batch, lead};
+use crate::support::{append, batch, big_batch, lead, wait};
 use kraftlog::bare_log::{AppendError, FollowerAppend, Validity};
 use kraftlog::{Epoch, EpochEnd, ErrorKind, LogConfig, MetadataLog, Offset, Voter, VoterSet};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
@@ -128,7 +128,7 @@ on_every_backend! {
         log.close_blocking().unwrap();
         let (log, _) = place.open();
         assert_eq!(voters(&log), [4]);
-        log.truncate_to_blocking(Offset(9)).unwrap();
+        wait(log.truncate_to(Offset(9))).unwrap();
         assert_eq!(voters(&log), [1, 2, 3]);
         log.close_blocking().unwrap();
         assert_eq!(voters(&place.open().0), [1, 2, 3]);

@@ -1,7 +1,7 @@
 //! A follower removes what the new leader does not have.
 
 use crate::support::sim_node::{DIR, both, disks_during, leader, machine, part, try_open, used_bytes};
-use crate::support::{Place, append, append_from_leader, batch, batch_at, big_batch, chain, lead};
+use crate::support::{Place, append, append_from_leader, batch, batch_at, big_batch, chain, lead, wait};
 use kraftlog::bare_log::{AppendError, EpochError, Isolation, TruncateError};
 use kraftlog::{Epoch, EpochEnd, ErrorKind, LogConfig, MetadataLog, NodeId, Offset, Voter, VoterSet};
 use kraftlog_codecs::batch::{Batch, Batches};
@@ -35,7 +35,7 @@ fn batches(log: &MetadataLog) -> Vec<(i32, i64)> {
     let mut found = Vec::new();
     let mut from = log.start_offset();
     while from < log.end_offset() {
-        let read = log.read_blocking(from, Isolation::Uncommitted, 1 << 20).unwrap();
+        let read = wait(log.read(from, Isolation::Uncommitted, 1 << 20)).unwrap();
         found.extend(Batches::new(&read.bytes).map(|(_, batch)| place_of(&batch.unwrap())));
         from = read.next;
     }
@@ -64,7 +64,7 @@ on_every_backend! {
         follow(&log, 2, 10..17);
         // The new leader has epoch 1 up to offset 6 only.
         let end = EpochEnd { epoch: Epoch(1), end_offset: Offset(6) };
-        assert_eq!(log.truncate_to_end_offset_blocking(end).unwrap(), Offset(6));
+        assert_eq!(wait(log.truncate_to_end_offset(end)).unwrap(), Offset(6));
         let ends = log.ends();
         assert_eq!((ends.end, ends.durable_end, log.last_epoch()), (Offset(6), Offset(6), Epoch(1)));
         follow(&log, 3, 6..14);
@@ -92,9 +92,9 @@ on_every_backend! {
     fn a_batch_that_contains_the_offset_is_removed_completely(place: &Place) {
         let (log, _) = place.open();
         let _ = log.append_as_follower(Epoch(1), [batch(0, 1, 3), batch(3, 1, 4)].concat()).unwrap();
-        log.flush_blocking().unwrap();
-        assert_eq!(log.truncate_to_blocking(Offset(5)).unwrap(), Offset(3));
-        assert_eq!(log.truncate_to_blocking(Offset(1)).unwrap(), Offset(0));
+        wait(log.flush()).unwrap();
+        assert_eq!(wait(log.truncate_to(Offset(5))).unwrap(), Offset(3));
+        assert_eq!(wait(log.truncate_to(Offset(1))).unwrap(), Offset(0));
         assert_eq!(log.last_epoch(), Epoch(0));
         log.append_as_follower(Epoch(2), batch(0, 2, 1)).unwrap().ticket().unwrap().durable_blocking().unwrap();
         assert_eq!(batches(&log), [(2, 0)]);
@@ -104,32 +104,32 @@ on_every_backend! {
         let (log, _) = place.open();
         follow(&log, 1, 0..5);
         log.update_high_watermark(Offset(3));
-        let error = log.truncate_to_blocking(Offset(2)).unwrap_err();
+        let error = wait(log.truncate_to(Offset(2))).unwrap_err();
         assert!(
             matches!(error, TruncateError::Committed { given: Offset(2), committed: Offset(3) }),
             "{error}"
         );
         assert_eq!(error.kind(), ErrorKind::Refused);
         assert_eq!(log.end_offset(), Offset(5));
-        assert_eq!(log.truncate_to_blocking(Offset(9)).unwrap(), Offset(5), "it ends before");
-        assert_eq!(log.truncate_to_blocking(Offset(3)).unwrap(), Offset(3));
+        assert_eq!(wait(log.truncate_to(Offset(9))).unwrap(), Offset(5), "it ends before");
+        assert_eq!(wait(log.truncate_to(Offset(3))).unwrap(), Offset(3));
         log.close_blocking().unwrap();
         // Also after a restart, when the high watermark is not known yet.
         let (log, _) = place.open();
-        assert!(matches!(log.truncate_to_blocking(Offset(0)), Err(TruncateError::Committed { .. })));
+        assert!(matches!(wait(log.truncate_to(Offset(0))), Err(TruncateError::Committed { .. })));
     }
 
     fn a_leader_is_not_truncated(place: &Place) {
         let (log, _) = place.open();
         lead(&log, 1, 3);
-        assert!(matches!(log.truncate_to_blocking(Offset(1)), Err(TruncateError::IsLeader { .. })));
+        assert!(matches!(wait(log.truncate_to(Offset(1))), Err(TruncateError::IsLeader { .. })));
         log.resign();
-        assert_eq!(log.truncate_to_blocking(Offset(1)).unwrap(), Offset(1));
+        assert_eq!(wait(log.truncate_to(Offset(1))).unwrap(), Offset(1));
         assert!(matches!(
             log.append_as_leader(Epoch(1), batch(0, 1, 1)),
             Err(AppendError::WrongEpoch { .. })
         ));
-        log.initialize_leader_epoch_blocking(Epoch(2)).unwrap();
+        wait(log.initialize_leader_epoch(Epoch(2))).unwrap();
         assert_eq!(append(&log, 2, 1).durable_blocking().unwrap().first, Offset(1));
     }
 
@@ -154,7 +154,7 @@ on_every_backend! {
                 assert_eq!(truncating.truncate_to(Offset(2)).await.unwrap(), Offset(2));
             }),
         ]);
-        let end = log.truncate_to_blocking(Offset(2)).unwrap();
+        let end = wait(log.truncate_to(Offset(2))).unwrap();
         assert_eq!(end, Offset(2));
         follow(&log, 2, 2..4);
         assert_eq!(batches(&log), [(1, 0), (1, 1), (2, 2), (2, 3)]);

@@ -1,7 +1,7 @@
 //! No snapshot is written from which Kafka cannot continue the cluster.
 
 use crate::support::follower::{id, receive};
-use crate::support::{Place, append_from_leader};
+use crate::support::{Place, append_from_leader, wait};
 use kraftlog::bare_log::Scanned;
 use kraftlog::codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog::codecs::crc::crc32c;
@@ -47,8 +47,8 @@ fn write(log: &MetadataLog, records: &[&[u8]]) -> Result<(), SnapshotWriteError>
 }
 
 fn stored(log: &MetadataLog) -> Vec<Vec<u8>> {
-    let mut reader = log.open_snapshot_blocking(log.latest_snapshot().unwrap()).unwrap();
-    let batches: Vec<_> = std::iter::from_fn(|| reader.next_batch_blocking().unwrap()).collect();
+    let mut reader = wait(log.open_snapshot(log.latest_snapshot().unwrap())).unwrap();
+    let batches: Vec<_> = std::iter::from_fn(|| wait(reader.next_batch()).unwrap()).collect();
     let records =
         batches.iter().filter(|batch| !batch.is_control()).flat_map(|batch| batch.records().unwrap());
     records.map(|record| record.unwrap().payload().to_vec()).collect()
@@ -129,7 +129,7 @@ on_every_backend! {
 
     fn a_leader_knows_more_transactions_than_the_state_file_keeps(place: &Place) {
         let (log, _) = place.open_with(config());
-        log.initialize_leader_epoch_blocking(Epoch(1)).unwrap();
+        wait(log.initialize_leader_epoch(Epoch(1))).unwrap();
         for records in [[BEGIN, END].repeat(600), vec![NO_OP], vec![BEGIN], vec![NO_OP]] {
             log.append_records_and_wait(Epoch(1), records).unwrap();
         }
@@ -139,7 +139,7 @@ on_every_backend! {
 
     fn truncated_and_aborted_records_do_not_count(place: &Place) {
         let log = follower(place, &[&[NO_OP], &[BEGIN, VERSION], &[END], &[CLUSTER_ID]]);
-        log.truncate_to_blocking(Offset(3)).unwrap();
+        wait(log.truncate_to(Offset(3))).unwrap();
         fetch(place, &log, &[&[NO_OP], &[NO_OP]]);
         let log = also_after_restarts(place, log, |log| is_inside(log, None));
         fetch(place, &log, &[&[ABORT]]);
@@ -151,7 +151,7 @@ on_every_backend! {
         let log = follower(place, &[&[BEGIN, VERSION], &[CLUSTER_ID, END], &[NO_OP]]);
         let log = also_after_restarts(place, log, needs_version_and_cluster_id);
         write(&log, &[VERSION, CLUSTER_ID]).unwrap();
-        log.delete_before_blocking(id(5, 1)).unwrap();
+        wait(log.delete_before(id(5, 1))).unwrap();
         fetch(place, &log, &[&[NO_OP]]);
         let log = also_after_restarts(place, log, needs_version_and_cluster_id);
 

@@ -2,7 +2,7 @@
 //! finds.
 
 use crate::support::snapshots::*;
-use crate::support::{NO_OP, Place, append, case, fixtures, lead};
+use crate::support::{NO_OP, Place, append, case, fixtures, lead, wait};
 use kraftlog::bare_log::OpenError;
 use kraftlog::snapshot::{SnapshotError, SnapshotFault, SnapshotWriteError};
 use kraftlog::{Epoch, ErrorKind, LogConfig, Offset, SnapshotId};
@@ -16,7 +16,7 @@ fn id(end_offset: i64, epoch: i32) -> SnapshotId {
 const FILE_8_1: &str = "00000000000000000008-0000000001.checkpoint";
 
 fn timestamp_of_batch(log: &kraftlog::MetadataLog, base: i64) -> i64 {
-    let fetched = log.read_blocking(Offset(base), kraftlog::bare_log::Isolation::Uncommitted, 1).unwrap();
+    let fetched = wait(log.read(Offset(base), kraftlog::bare_log::Isolation::Uncommitted, 1)).unwrap();
     kraftlog_codecs::batch::BatchHeader::parse(&fetched.bytes).unwrap().max_timestamp
 }
 
@@ -53,11 +53,11 @@ on_every_backend! {
         let (log, report) = place.open();
         assert_eq!((report.snapshot, log.start_offset()), (Some(id(8, 1)), Offset(0)));
         assert_eq!((log.latest_snapshot(), log.earliest_snapshot()), (Some(id(8, 1)), Some(id(8, 1))));
-        let mut reader = log.open_snapshot_blocking(id(8, 1)).unwrap();
+        let mut reader = wait(log.open_snapshot(id(8, 1))).unwrap();
         let appended_at = timestamp_of_batch(&log, 6);
         assert_eq!(reader.head().last_contained_log_timestamp, appended_at);
         let mut values = Vec::new();
-        while let Some(batch) = reader.next_batch_blocking().unwrap() {
+        while let Some(batch) = wait(reader.next_batch()).unwrap() {
             assert_eq!(batch.header().leader_epoch, 1);
             if !batch.is_control() {
                 values.extend(batch.records().unwrap().map(|record| record.unwrap().value.unwrap().to_vec()));
@@ -65,7 +65,7 @@ on_every_backend! {
         }
         assert_eq!(values, [numbered(1), numbered(2), numbered(3)]);
         assert_eq!(reader.summary().map(|summary| summary.records), Some(5));
-        assert!(reader.next_batch_blocking().unwrap().is_none());
+        assert!(wait(reader.next_batch()).unwrap().is_none());
     }
 
     fn a_snapshot_that_does_not_match_the_log_is_refused_and_leaves_no_file(place: &Place) {
@@ -146,9 +146,9 @@ on_every_backend! {
         }
         let frozen = writer.freeze_blocking().unwrap();
         assert!(frozen.bytes > 30_000_000, "{}", frozen.bytes);
-        let mut reader = log.open_snapshot_blocking(id(10, 1)).unwrap();
+        let mut reader = wait(log.open_snapshot(id(10, 1))).unwrap();
         let (mut next, mut data_batches) = (0u32, 0);
-        while let Some(batch) = reader.next_batch_blocking().unwrap() {
+        while let Some(batch) = wait(reader.next_batch()).unwrap() {
             if batch.is_control() {
                 continue;
             }
@@ -170,15 +170,15 @@ on_every_backend! {
         let file = place.read(&place.part().join(FILE_8_1));
         let mut fetched = Vec::new();
         while fetched.len() < file.len() {
-            let chunk = log.snapshot_bytes_blocking(id(8, 1), fetched.len() as u64, 100).unwrap();
+            let chunk = wait(log.snapshot_bytes(id(8, 1), fetched.len() as u64, 100)).unwrap();
             assert_eq!((chunk.id, chunk.len), (id(8, 1), file.len() as u64));
             assert!(chunk.bytes.len() <= 100 && !chunk.bytes.is_empty());
             fetched.extend_from_slice(&chunk.bytes);
         }
         assert_eq!(fetched, file);
-        let at_end = log.snapshot_bytes_blocking(id(8, 1), file.len() as u64, 100).unwrap_err();
+        let at_end = wait(log.snapshot_bytes(id(8, 1), file.len() as u64, 100)).unwrap_err();
         assert!(matches!(at_end, SnapshotError::PositionOutOfRange { .. }), "{at_end}");
-        let unknown = log.snapshot_bytes_blocking(id(6, 1), 0, 100).unwrap_err();
+        let unknown = wait(log.snapshot_bytes(id(6, 1), 0, 100)).unwrap_err();
         assert!(matches!(unknown, SnapshotError::Unknown { .. }), "{unknown}");
     }
 
@@ -189,8 +189,8 @@ on_every_backend! {
         let path = place.part().join(FILE_8_1);
         let bytes = place.read(&path);
         place.write(&path, &bytes[..100]);
-        assert_eq!(log.snapshot_bytes_blocking(id(8, 1), 90, 100).unwrap().bytes, bytes[90..100]);
-        let error = log.snapshot_bytes_blocking(id(8, 1), 100, 100).unwrap_err();
+        assert_eq!(wait(log.snapshot_bytes(id(8, 1), 90, 100)).unwrap().bytes, bytes[90..100]);
+        let error = wait(log.snapshot_bytes(id(8, 1), 100, 100)).unwrap_err();
         assert_eq!(error.kind(), ErrorKind::Corrupt, "{error}");
     }
 
@@ -198,8 +198,8 @@ on_every_backend! {
         place.copy_in(&fixtures().join("formatted-4.4.0/standalone/data"));
         let (log, _) = place.open();
         assert_eq!(log.latest_snapshot(), Some(SnapshotId::ZERO));
-        assert!(log.open_snapshot_blocking(SnapshotId::ZERO).unwrap().head().voters.is_some());
-        let refused = log.snapshot_bytes_blocking(SnapshotId::ZERO, 0, 100).unwrap_err();
+        assert!(wait(log.open_snapshot(SnapshotId::ZERO)).unwrap().head().voters.is_some());
+        let refused = wait(log.snapshot_bytes(SnapshotId::ZERO, 0, 100)).unwrap_err();
         assert!(matches!(refused, SnapshotError::Unknown { .. }), "{refused}");
     }
 
@@ -212,7 +212,7 @@ on_every_backend! {
         assert!(voters.voters.len() > 1);
         let snapshot = SnapshotId { end_offset: end, epoch: log.last_epoch() };
         write_least(&log, snapshot);
-        let reader = log.open_snapshot_blocking(snapshot).unwrap();
+        let reader = wait(log.open_snapshot(snapshot)).unwrap();
         assert_eq!((reader.head().kraft_version, reader.head().voters.as_ref()), (Some(1), Some(&voters)));
     }
 
@@ -220,7 +220,7 @@ on_every_backend! {
         let log = lived(place, 5);
         log.create_snapshot_blocking(id(8, 1)).unwrap().freeze_blocking().unwrap();
         place.remove(&place.part().join(FILE_8_1));
-        let gone = log.open_snapshot_blocking(id(8, 1)).map(|_| ()).unwrap_err();
+        let gone = wait(log.open_snapshot(id(8, 1))).map(|_| ()).unwrap_err();
         assert!(matches!(gone, SnapshotError::Unknown { .. }), "{gone}");
         assert_eq!(log.latest_snapshot(), None);
     }
@@ -231,15 +231,15 @@ on_every_backend! {
         writer.append_blocking(&[NO_OP; 30]).unwrap();
         writer.freeze_blocking().unwrap();
         flip_a_bit_in_the_data_batch(place, &place.part().join(FILE_8_1));
-        let mut reader = log.open_snapshot_blocking(id(8, 1)).unwrap();
-        assert!(reader.next_batch_blocking().unwrap().unwrap().is_control());
-        let error = reader.next_batch_blocking().unwrap_err();
+        let mut reader = wait(log.open_snapshot(id(8, 1))).unwrap();
+        assert!(wait(reader.next_batch()).unwrap().unwrap().is_control());
+        let error = wait(reader.next_batch()).unwrap_err();
         assert!(
             matches!(error, SnapshotError::Invalid { fault: SnapshotFault::BadCrc { .. }, .. }),
             "{error}"
         );
         assert_eq!(error.kind(), ErrorKind::Corrupt);
-        assert!(reader.next_batch_blocking().is_err());
+        assert!(wait(reader.next_batch()).is_err());
     }
 
     // "Snapshots that a crash had left half written were loaded as complete ones."

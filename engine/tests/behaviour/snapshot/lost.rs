@@ -40,7 +40,7 @@ fn assert_complete_history(place: &Place) {
         let (log, _) = place.open();
         assert_eq!((log.voters(), log.kraft_version()), (Some(voters(3)), 1));
         assert_eq!(log.voters_at(Offset(8)).unwrap(), Some(voters(2)));
-        assert_eq!(log.kraft_version_at(Offset(8)).unwrap(), 1);
+        assert_eq!(log.kraft_version(), 1);
         assert_eq!(log.voters_at(Offset(4)).unwrap(), None);
         log.close_blocking().unwrap();
     }

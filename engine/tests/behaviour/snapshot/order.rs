@@ -3,7 +3,7 @@
 
 use crate::support::snapshots::*;
 use crate::support::traced::{Trace, traced_rt};
-use crate::support::{Place, fixtures};
+use crate::support::{Place, fixtures, wait};
 use kraftlog::bare_log::{AppendError, Replayed};
 use kraftlog::snapshot::{SnapshotWriteError, SnapshotWriter};
 use kraftlog::{Epoch, ErrorKind, MetadataLog, NodeId, Offset, SnapshotId};
@@ -18,7 +18,7 @@ fn traced(place: &Place) -> (MetadataLog, Arc<Trace>) {
     let mut traced = place.at(place.path().to_path_buf());
     traced.rt = traced_rt(Arc::clone(&place.rt), Arc::clone(&trace));
     let (log, _) = traced.open();
-    log.initialize_leader_epoch_blocking(Epoch(1)).unwrap();
+    wait(log.initialize_leader_epoch(Epoch(1))).unwrap();
     log.append_records(Epoch(1), [numbered(0), numbered(1), numbered(2), numbered(3)])
         .unwrap()
         .durable_blocking()
@@ -146,7 +146,7 @@ on_every_backend! {
         let (log, _) = place.open();
         let mut voter = log.voters_at(Offset(-1)).unwrap().unwrap().voters[0].clone();
         for epoch in [1, 2] {
-            log.initialize_leader_epoch_blocking(Epoch(epoch)).unwrap();
+            wait(log.initialize_leader_epoch(Epoch(epoch))).unwrap();
             voter.endpoints[0].port += 1;
             let change = log.append_leader_change(Epoch(epoch), &voter, &[NodeId(voter.id)]).unwrap();
             change.durable_blocking().unwrap();
@@ -155,7 +155,7 @@ on_every_backend! {
         log.update_high_watermark(Offset(8));
         log.create_snapshot_blocking(id(8, 2)).unwrap().freeze_blocking().unwrap();
         assert_refused(log.create_snapshot_blocking(id(4, 1)));
-        let head = log.open_snapshot_blocking(id(8, 2)).unwrap().head().clone();
+        let head = wait(log.open_snapshot(id(8, 2))).unwrap().head().clone();
         assert_eq!((head.kraft_version, head.voters.unwrap().voters), (Some(1), vec![voter]));
     }
 
@@ -191,7 +191,7 @@ on_every_backend! {
         let log = lived(place, 4);
         writer(&log, 4, &[numbered(2)]).freeze_blocking().unwrap();
         place.remove(&place.part().join(NAME));
-        log.open_snapshot_blocking(id(4, 1)).map(|_| ()).unwrap_err();
+        wait(log.open_snapshot(id(4, 1))).map(|_| ()).unwrap_err();
         assert_eq!(log.latest_snapshot(), None);
         assert_refused(log.create_snapshot_blocking(id(2, 1)));
         writer(&log, 4, &[numbered(2)]).freeze_blocking().unwrap();

@@ -5,7 +5,7 @@ use crate::support::sim_node::{
     DIR, begin_and_drop, both, disks_during, in_lane, machine, open, part, try_open, used_bytes,
 };
 use crate::support::snapshots::checkpoint_names;
-use crate::support::{batch, chain, lead, voters};
+use crate::support::{batch, chain, lead, voters, wait};
 use kraftlog::bare_log::{
     AppendError, FetchError, FetchOutcome, Isolation, OpenError, Replayed, TruncateError,
 };
@@ -184,7 +184,7 @@ on_every_backend! {
             assert_eq!(described(&log), before);
         });
         lead(&log, 10, 1);
-        let error = log.store_snapshot_blocking(id(90, 11), leader(11)).unwrap_err();
+        let error = wait(log.store_snapshot(id(90, 11), leader(11))).unwrap_err();
         assert!(matches!(error, SnapshotReceiveError::IsLeader { .. }), "{error}");
         assert_eq!(checkpoint_names(place).len(), 1);
     }
@@ -290,12 +290,12 @@ on_every_backend! {
 
     fn the_newest_snapshot_replaces_a_log_of_an_older_epoch(place: &Place) {
         let (log, _) = place.open();
-        assert!(!log.truncate_to_latest_snapshot_blocking().unwrap());
+        assert!(!wait(log.truncate_to_latest_snapshot()).unwrap());
         place.run(async {
             follow(&log, 2, 0..30).await;
             receive(&log, id(4, 2), &file(id(4, 2), 3)).await.unwrap();
         });
-        assert!(!log.truncate_to_latest_snapshot_blocking().unwrap(), "the log has it");
+        assert!(!wait(log.truncate_to_latest_snapshot()).unwrap(), "the log has it");
         assert_eq!(log.end_offset(), Offset(30));
         log.close_blocking().unwrap();
 
@@ -323,7 +323,7 @@ on_every_backend! {
         bad[at] ^= 1;
         place.write(&place.part().join(NAME), &bad);
         let (log, _) = place.open();
-        let error = log.truncate_to_latest_snapshot_blocking().unwrap_err();
+        let error = wait(log.truncate_to_latest_snapshot()).unwrap_err();
         assert!(matches!(error, TruncateError::DamagedSnapshot(_)), "{error}");
         assert_eq!((error.kind(), log.end_offset()), (ErrorKind::Corrupt, Offset(30)));
         place.run(follow(&log, 2, 30..31));

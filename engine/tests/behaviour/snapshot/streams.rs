@@ -4,7 +4,7 @@ use crate::support::follower::{described, file, follow, id, leader, parts, recei
 use crate::support::records::{abort, begin, end, version};
 use crate::support::sim_node::{machine, open};
 use crate::support::snapshots::{checkpoint_names, lived, numbered};
-use crate::support::{batch, big_batch, voters_batch};
+use crate::support::{batch, big_batch, voters_batch, wait};
 use kraftlog::snapshot::{EncodeRefusal, SnapshotReceiveError, SnapshotWriteError};
 use kraftlog::{Bytes, Epoch, Offset};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions, Batches};
@@ -43,9 +43,9 @@ on_every_backend! {
         let mut writer = log.create_snapshot_blocking(id(2, 1)).unwrap();
 
         writer.append_blocking(&[numbered(0)]).unwrap();
-        writer.append_batch_blocking(batch_of(&[numbered(1), numbered(2)])).unwrap();
-        writer.append_batch_blocking(batch_of(&[begin(), numbered(3)])).unwrap();
-        writer.append_batch_blocking(batch_of(&[numbered(4)])).unwrap();
+        wait(writer.append_batch(batch_of(&[numbered(1), numbered(2)]))).unwrap();
+        wait(writer.append_batch(batch_of(&[begin(), numbered(3)]))).unwrap();
+        wait(writer.append_batch(batch_of(&[numbered(4)]))).unwrap();
         writer.append_blocking(&[numbered(5), end()]).unwrap();
         writer.freeze_blocking().unwrap();
 
@@ -56,7 +56,7 @@ on_every_backend! {
         let log = lived(place, 0);
         log.update_high_watermark(log.append_records_and_wait(Epoch(1), [version(30)]).unwrap().end());
         let mut writer = log.create_snapshot_blocking(id(1, 1)).unwrap();
-        let mut refusal = |bytes| match writer.append_batch_blocking(bytes) {
+        let mut refusal = |bytes| match wait(writer.append_batch(bytes)) {
             Err(SnapshotWriteError::Records(refusal)) => refusal,
             other => panic!("{other:?}"),
         };
@@ -72,7 +72,7 @@ on_every_backend! {
         assert!(matches!(refusal(batch_of(&[vec![9, 9]])), EncodeRefusal::BadRecord { index: 0, .. }));
         assert_eq!(refusal(batch_of(&[begin(), abort()])), EncodeRefusal::AbortedTransaction { index: 1 });
 
-        writer.append_batch_blocking(batch_of(&[version(30)])).unwrap();
+        wait(writer.append_batch(batch_of(&[version(30)]))).unwrap();
         writer.freeze_blocking().unwrap();
         assert_eq!(records_in(&place.read(&log.snapshot_path(id(1, 1)))), [version(30)]);
     }
@@ -83,11 +83,11 @@ on_every_backend! {
         let before = described(&log);
 
         let store = |bytes: &[u8]| {
-            let mut receiver = log.store_snapshot_blocking(id(50, 2), leader(9)).unwrap();
+            let mut receiver = wait(log.store_snapshot(id(50, 2), leader(9))).unwrap();
             for part in parts(id(50, 2), bytes) {
-                receiver.write_at_blocking(leader(9), part.position, part.bytes).unwrap();
+                wait(receiver.write_at(leader(9), part.position, part.bytes)).unwrap();
             }
-            receiver.finish_blocking()
+            wait(receiver.finish())
         };
 
         let complete = file(id(50, 2), 40);
@@ -107,14 +107,14 @@ on_every_backend! {
     fn a_part_without_a_length_must_continue_its_transfer(place: &Place) {
         let (log, _) = place.open();
         let complete = Bytes::from(file(id(50, 2), 40));
-        let mut receiver = log.store_snapshot_blocking(id(50, 2), leader(9)).unwrap();
-        receiver.write_blocking(leader(9), parts(id(50, 2), &complete).remove(0)).unwrap();
+        let mut receiver = wait(log.store_snapshot(id(50, 2), leader(9))).unwrap();
+        wait(receiver.write(leader(9), parts(id(50, 2), &complete).remove(0))).unwrap();
 
-        let twice = receiver.write_at_blocking(leader(9), 0, complete.slice(..100));
+        let twice = wait(receiver.write_at(leader(9), 0, complete.slice(..100)));
         assert!(matches!(twice, Err(SnapshotReceiveError::OtherPart { .. })));
-        let of_other = receiver.write_at_blocking(leader(10), 100, complete.slice(100..));
+        let of_other = wait(receiver.write_at(leader(10), 100, complete.slice(100..)));
         assert!(matches!(of_other, Err(SnapshotReceiveError::OtherLeader { .. })));
-        let too_long = receiver.write_at_blocking(leader(9), 100, complete);
+        let too_long = wait(receiver.write_at(leader(9), 100, complete));
         assert!(matches!(too_long, Err(SnapshotReceiveError::BadPart { .. })));
     }
 }

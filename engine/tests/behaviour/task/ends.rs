@@ -1,6 +1,6 @@
 //! A log whose lane is a task, when its executor ends, is never idle, or is used in a wrong way. `io/tests/callers_ring.rs` has the buffers.
 
-use crate::support::{Place, Way, append, batch, big_batch, broker_config, chain, each_seed};
+use crate::support::{Place, Way, append, batch, big_batch, broker_config, chain, each_seed, wait};
 use futures_util::FutureExt;
 use kraftlog::bare_log::{AppendError, Isolation, MetadataDir};
 use kraftlog::node::{Node, StartOptions};
@@ -113,7 +113,7 @@ fn end_during_appends(way: Way, seed: u64) -> bool {
     let (log, _) = MetadataLog::open_blocking(lock, LogConfig::default()).unwrap();
     assert!(log.end_offset().0 >= acknowledged as i64, "SEEDS={seed}");
     for offset in 0..log.end_offset().0 {
-        let read = log.read_blocking(Offset(offset), Isolation::Uncommitted, 1).unwrap();
+        let read = wait(log.read(Offset(offset), Isolation::Uncommitted, 1)).unwrap();
         assert!(read.bytes == big_batch(offset, 1, bytes), "offset {offset}; SEEDS={seed}");
     }
     acknowledged < tickets.len()
@@ -234,9 +234,9 @@ fn a_blocking_call_on_the_thread_of_the_lane_is_refused_and_changes_nothing() {
 
     let calls: [&dyn Fn(); 4] = [
         &|| drop(log.append_and_wait(Epoch(1), batch(0, 1, 1))),
-        &|| drop(log.flush_blocking()),
+        &|| drop(wait(log.flush())),
         &|| drop(log.clone().close_blocking()),
-        &|| drop(MetadataDir::open_blocking(place.path(), Way::Portable.choice())),
+        &|| drop(wait(MetadataDir::open(place.path(), Way::Portable.choice()))),
     ];
     for call in calls {
         let refusal = || catch_unwind(AssertUnwindSafe(call)).unwrap_err();

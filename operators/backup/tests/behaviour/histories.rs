@@ -5,6 +5,7 @@ use kraftlog_core::Offset;
 use kraftlog_core::bare_log::RetentionHold;
 use kraftlog_core::codecs::metadata::RemoveTopicRecord;
 use kraftlog_core::codecs::uuid::Uuid;
+use kraftlog_core::io::rt::block_on;
 use kraftlog_tests::fixtures::capture;
 use kraftlog_tests::seeds::each_seed;
 use kraftlog_tools::offline::Point;
@@ -17,7 +18,7 @@ fn play(node: &mut Node, folder: &Folder, random: &mut fastrand::Rng) {
         match random.u8(..5) {
             0 => drop(node.snapshot()),
             1 => node.snapshots.iter().rfind(|id| id.end_offset <= saved).into_iter().for_each(|id| {
-                node.log.delete_before_blocking(*id).unwrap();
+                block_on(node.log.delete_before(*id)).unwrap();
             }),
             2 => {
                 saved = folder.back_up(node.path()).name.end - 2;
@@ -96,7 +97,7 @@ fn writers_that_begin_together_choose_one_line() {
     let (mut node, folder) = (Node::formatted(1), Folder::new());
     node.add_topics(5);
     let (copy, id) = (node.copy_until(node.entries.len()), node.snapshot());
-    node.log.delete_before_blocking(id).unwrap();
+    block_on(node.log.delete_before(id)).unwrap();
     std::thread::scope(|scope| {
         for dir in [node.path(), copy.path(), node.path(), copy.path()] {
             scope.spawn(|| folder.back_up(dir));
@@ -112,7 +113,7 @@ fn a_gap_is_reported_and_a_node_with_a_longer_log_fills_it() {
     folder.back_up(node.path());
     node.add_topics(30);
     let id = node.snapshot();
-    node.log.delete_before_blocking(id).unwrap();
+    block_on(node.log.delete_before(id)).unwrap();
     assert_eq!(folder.back_up(node.path()).gap, Some(Offset(2)..Offset(32)));
     assert_eq!(folder.only_line().gaps(|_| true), [Offset(2)..Offset(32)]);
     assert_eq!(folder.topics_at(&folder.only_line(), Point::Offset(Offset(9))), None);
@@ -133,7 +134,7 @@ fn a_hold_keeps_what_no_backup_has_up_to_its_limit() {
             node.snapshot();
         }
         hold.keep_from(Offset(31));
-        assert_eq!(node.log.clean_blocking().unwrap(), Offset(start));
+        assert_eq!(block_on(node.log.clean()).unwrap(), Offset(start));
     }
 }
 
@@ -155,7 +156,7 @@ fn after_a_gap(mut node: Node, epochs: i32, records: usize) -> Node {
     node.elect(epochs);
     node.add_topics(records);
     let id = node.snapshot();
-    node.log.delete_before_blocking(id).unwrap();
+    block_on(node.log.delete_before(id)).unwrap();
     node
 }
 

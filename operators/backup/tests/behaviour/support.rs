@@ -69,7 +69,7 @@ impl Node {
         (config.segment_bytes_max, config.batch_bytes_max, config.preallocation) =
             (1024, 512, Preallocation::None);
         (config.clean_every_ms, config.retention_bytes, config.retention_hold) = (0, Some(1), hold);
-        let opened = MetadataDir::open_blocking(dir.path(), BackendChoice::Portable).unwrap();
+        let opened = block_on(MetadataDir::open(dir.path(), BackendChoice::Portable)).unwrap();
         let (log, _) = MetadataLog::open_blocking(opened, config).unwrap();
         let (entries, snapshots, random) = (Vec::new(), Vec::new(), fastrand::Rng::with_seed(seed));
         Node {
@@ -106,7 +106,7 @@ impl Node {
 
     pub(crate) fn elect(&mut self, epochs: i32) {
         self.epoch = Epoch(self.epoch.0 + epochs);
-        self.log.initialize_leader_epoch_blocking(self.epoch).unwrap();
+        block_on(self.log.initialize_leader_epoch(self.epoch)).unwrap();
     }
 
     pub(crate) fn add_topics(&mut self, count: usize) {
@@ -140,7 +140,7 @@ impl Node {
     pub(crate) fn lose(&mut self, records: usize) {
         self.entries.truncate(self.entries.len() - records);
         block_on(self.log.follow(Epoch(self.epoch.0 + 1), kraftlog_core::NodeId(8))).unwrap();
-        self.log.truncate_to_blocking(self.end()).unwrap();
+        block_on(self.log.truncate_to(self.end())).unwrap();
         self.elect(2);
         self.add_topics(1);
     }

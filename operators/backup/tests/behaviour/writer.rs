@@ -8,6 +8,7 @@ use kraftlog_backup::{
 };
 use kraftlog_core::codecs::metadata::{FeatureLevelRecord, RemoveTopicRecord};
 use kraftlog_core::codecs::uuid::Uuid;
+use kraftlog_core::io::rt::block_on;
 use kraftlog_core::io::sim::{Errno, Fault, FileSystem, SimDisk};
 use kraftlog_core::io::{Op, PortableDisk};
 use kraftlog_core::{Epoch, Offset};
@@ -337,7 +338,7 @@ fn a_large_store_is_listed_now_and_then_and_before_a_gap_or_a_new_line_is_report
     node.add_topics(30);
     store_on(&disk).back_up(node.path(), &options(), &|_| {}).unwrap();
     let id = node.snapshot();
-    node.log.delete_before_blocking(id).unwrap();
+    block_on(node.log.delete_before(id)).unwrap();
     assert_eq!(on_day(&mut writer, &mut node, (7, 7)).unwrap().backup.gap, None);
 
     // It also begins the line of a restored cluster.

@@ -4,10 +4,11 @@ use crate::support::sim_node::{DIR, disks_during, in_lane, part};
 use crate::support::{Client, chain, fixtures};
 use flate2::read::GzDecoder;
 use kraftlog_core::codecs::properties::Properties;
-use kraftlog_core::node::{Node, NodeConfig, StartOptions};
+use kraftlog_core::node::{NodeConfig, StartOptions};
 use kraftlog_core::{Epoch, ErrorKind, Offset};
 use kraftlog_io::sim::{Errno, Fault, FileSystem, Latency, Machine, SimDisk};
 use kraftlog_io::{Disk, Rt};
+use kraftlog_tests::support::start_node;
 use kraftlog_tools::restore::{
     CopyPosition, LogCopy, RestoreError, RestorePlan, RestoreRequest, discard_old_files, finish_interrupted,
     is_interrupted, old_files,
@@ -109,8 +110,7 @@ fn is_restored_epoch(epoch: Epoch) -> bool {
 
 /// Starts the node, and compares its log with the copy.
 async fn check(machine: &Machine) {
-    let started =
-        Node::start_with_rt(config(), StartOptions::default(), machine.rt(), machine.backend()).await;
+    let started = start_node(config(), StartOptions::default(), machine.rt(), machine.backend()).await;
     let node = started.unwrap_or_else(|error| panic!("the node does not start: {}", chain(&error)));
     assert_eq!(node.cluster_id().get().as_deref(), Some("Pr377rjcQA6DgrNZWjycEQ"));
     let (log, _) = node.open_log().await.unwrap_or_else(|error| panic!("{}", chain(&error)));

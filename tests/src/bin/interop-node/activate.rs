@@ -6,6 +6,7 @@ use kraftlog::node::{Node, NodeConfig, StartOptions};
 use kraftlog::{Epoch, Offset};
 use kraftlog_codecs::properties::Properties;
 use kraftlog_io::BackendChoice;
+use kraftlog_io::rt::block_on;
 use serde_json::{Value, json};
 use std::error::Error;
 use std::path::Path;
@@ -17,7 +18,7 @@ pub(crate) fn read_config(path: &Path) -> Result<NodeConfig, Box<dyn Error>> {
 pub(crate) fn start_node(config: &Path) -> Result<Node, Box<dyn Error>> {
     let mut options = StartOptions::default();
     options.backend = BackendChoice::from_env_or(BackendChoice::Auto)?;
-    Ok(Node::start_with_blocking(read_config(config)?, options)?)
+    Ok(block_on(Node::start_with(read_config(config)?, options))?)
 }
 
 /// Starts a formatted node with this `server.properties`, leads the first epoch, and returns what a Kafka controller

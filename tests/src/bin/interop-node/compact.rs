@@ -22,7 +22,7 @@ pub(crate) fn compact(config: &Path) -> Result<Value, Box<dyn Error>> {
 
     // The last segment is never removed. A later timestamp begins a new one.
     commit(&log, log.append_as_leader(epoch, batch_of(&NoOpRecord::default().into(), now_ms() + 2)?)?)?;
-    log.clean_blocking()?;
+    block_on(log.clean())?;
     log.close_blocking()?;
     Ok(json!({ "snapshot": frozen.id.to_string() }))
 }

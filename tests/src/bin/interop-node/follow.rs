@@ -2,6 +2,7 @@
 
 use crate::write::{batch_of, now_ms};
 use kraftlog::bare_log::FetchOutcome;
+use kraftlog::io::rt::block_on;
 use kraftlog::{Epoch, Leader, MetadataLog, NodeId};
 use kraftlog_codecs::metadata::ConfigRecord;
 use kraftlog_codecs::quorum::{QuorumState, VersionData, Vote};
@@ -15,23 +16,23 @@ const CONFIG_OF_BROKER: i8 = 4;
 
 /// Gives `log` the answers of the node `id`, which has the log `leader`, until both logs are equal.
 pub(crate) fn follow(log: &MetadataLog, leader: &MetadataLog, id: NodeId) -> Result<Value, Box<dyn Error>> {
-    let epoch = Epoch(leader.quorum_state().read_blocking()?.map_or(0, |state| state.leader_epoch));
-    log.follow_blocking(epoch, id)?;
+    let epoch = Epoch(block_on(leader.quorum_state().read())?.map_or(0, |state| state.leader_epoch));
+    block_on(log.follow(epoch, id))?;
     let from = Leader { node: id, epoch };
     let (before, mut truncated_to) = (log.end_offset(), None);
     loop {
         let asked = log.position();
-        let answer = leader.answer_fetch_blocking(asked, PART_BYTES)?;
-        match log.apply_fetch_blocking(from, asked, answer)? {
+        let answer = block_on(leader.answer_fetch(asked, PART_BYTES))?;
+        match block_on(log.apply_fetch(from, asked, answer))? {
             FetchOutcome::Queued(ticket) => drop(ticket.durable_blocking()?),
             FetchOutcome::Truncated(end) => truncated_to = Some(end.0),
             FetchOutcome::Snapshot(mut receiver) => {
                 while !receiver.is_complete() {
                     let part =
-                        leader.snapshot_bytes_blocking(receiver.id(), receiver.position(), PART_BYTES)?;
-                    receiver.write_blocking(from, part)?;
+                        block_on(leader.snapshot_bytes(receiver.id(), receiver.position(), PART_BYTES))?;
+                    block_on(receiver.write(from, part))?;
                 }
-                receiver.finish_blocking()?;
+                block_on(receiver.finish())?;
             }
             FetchOutcome::Nothing => break,
         }
@@ -48,11 +49,11 @@ pub(crate) fn diverge(
     let own = voters.iter().find(|voter| voter.id == id.0).ok_or("this node is not a voter")?;
     let mut epoch = Epoch::ZERO;
     for log in [log, voter] {
-        let seen = log.quorum_state().read_blocking()?.map_or(0, |state| state.leader_epoch);
+        let seen = block_on(log.quorum_state().read())?.map_or(0, |state| state.leader_epoch);
         epoch = epoch.max(Epoch(seen + 1));
     }
     for log in [log, voter] {
-        log.quorum_state().write_blocking(&vote(epoch, id, own.directory_id))?;
+        block_on(log.quorum_state().write(&vote(epoch, id, own.directory_id)))?;
     }
     log.become_leader_blocking(epoch, own, &[id, voter_id])?.durable_blocking()?;
     for value in 0..50 {

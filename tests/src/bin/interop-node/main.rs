@@ -42,6 +42,7 @@ use args::{Command, NodeDir};
 use kraftlog::bare_log::{DirError, MetadataDir};
 use kraftlog::{ErrorKind, LogConfig, MetadataLog, NodeId};
 use kraftlog_io::BackendChoice;
+use kraftlog_io::rt::block_on;
 use std::error::Error;
 use std::io::{Read, Write};
 use std::path::Path;
@@ -131,7 +132,7 @@ fn with_both(
 }
 
 fn open(dir: &Path, node_id: Option<NodeId>) -> Result<MetadataLog, Box<dyn Error>> {
-    let dir = MetadataDir::open_blocking(dir, BackendChoice::from_env_or(BackendChoice::Auto)?)?;
+    let dir = block_on(MetadataDir::open(dir, BackendChoice::from_env_or(BackendChoice::Auto)?))?;
     let mut config = LogConfig::default();
     config.node_id = node_id;
     let (log, _report) = MetadataLog::open_blocking(dir, config)?;

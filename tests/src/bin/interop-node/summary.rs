@@ -1,6 +1,7 @@
 //! A summary of an open log. Its names are those of the driver's command `load`, which prints what Kafka's log class finds.
 
 use kraftlog::bare_log::Isolation;
+use kraftlog::io::rt::block_on;
 use kraftlog::{MetadataLog, Offset};
 use kraftlog_codecs::batch::Batches;
 use serde_json::{Value, json};
@@ -23,9 +24,9 @@ pub(crate) fn of(log: &MetadataLog) -> Result<Value, Box<dyn Error>> {
     })?;
     let mut snapshots = Vec::new();
     for (id, _) in log.snapshots() {
-        let mut reader = log.open_snapshot_blocking(id)?;
+        let mut reader = block_on(log.open_snapshot(id))?;
         let (mut batches, mut records, mut controls) = (0, 0, 0);
-        while let Some(batch) = reader.next_batch_blocking()? {
+        while let Some(batch) = block_on(reader.next_batch())? {
             batches += 1;
             let count = batch.records()?.try_fold(0, |count, record| record.map(|_| count + 1))?;
             if batch.is_control() { controls += count } else { records += count }
@@ -62,7 +63,7 @@ fn each_batch(
 ) -> Result<(), Box<dyn Error>> {
     let mut next = from;
     while next < log.end_offset() {
-        let fetched = log.read_blocking(next, Isolation::Uncommitted, READ_BYTES)?;
+        let fetched = block_on(log.read(next, Isolation::Uncommitted, READ_BYTES))?;
         if fetched.next <= next {
             return Err(
                 format!("the log ends at {} but nothing can be read at {next}", log.end_offset()).into()

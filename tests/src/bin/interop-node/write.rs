@@ -57,7 +57,7 @@ pub(crate) fn lead_next_epoch(
     directory_id: Uuid,
 ) -> Result<Epoch, Box<dyn Error>> {
     let file = log.quorum_state();
-    let seen = file.read_blocking()?.map_or(0, |state| state.leader_epoch);
+    let seen = block_on(file.read())?.map_or(0, |state| state.leader_epoch);
     let epoch = Epoch(seen.max(log.last_epoch().0) + 1);
     let candidate = QuorumState {
         leader_id: None,
@@ -65,7 +65,7 @@ pub(crate) fn lead_next_epoch(
         voted: Some(Vote { id: id.0, directory_id }),
         version_data: VersionData::V1,
     };
-    file.write_blocking(&candidate)?;
+    block_on(file.write(&candidate))?;
     let voters = log.voters().ok_or("the log has no voters")?.voters;
     let voter = voters.iter().find(|voter| voter.id == id.0).ok_or("this node is not a voter")?;
     commit(log, log.become_leader_blocking(epoch, voter, &[id])?)?;

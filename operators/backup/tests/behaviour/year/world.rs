@@ -4,6 +4,7 @@ use crate::support::{Node, START_MS, options, store_on};
 use kraftlog_backup::{Line, Retention, Writer, Written};
 use kraftlog_core::Offset;
 use kraftlog_core::codecs::metadata::NoOpRecord;
+use kraftlog_core::io::rt::block_on;
 use kraftlog_core::io::sim::{Errno, Fault, FileSystem, SimDisk};
 use std::ops::Range;
 use std::time::Duration;
@@ -174,7 +175,7 @@ impl World {
         self.node = self.node.copy_until(kept);
         self.node.elect(1_000_123);
         let id = self.node.snapshot();
-        self.node.log.delete_before_blocking(id).unwrap();
+        block_on(self.node.log.delete_before(id)).unwrap();
 
         let records = self.histories.last().unwrap().records[..kept].to_vec();
         self.histories.push(History { records, ..History::default() });
@@ -218,7 +219,7 @@ impl World {
             self.node.snapshots.iter().rposition(|id| may_lose || id.end_offset <= stored_end)
         {
             self.node.snapshots.drain(..place);
-            self.node.log.delete_before_blocking(self.node.snapshots[0]).unwrap();
+            block_on(self.node.log.delete_before(self.node.snapshots[0])).unwrap();
         }
     }
 

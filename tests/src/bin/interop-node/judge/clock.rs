@@ -29,10 +29,6 @@ impl Rt for ScriptClock {
         self.rt.spawn_lane(name, dir, lane)
     }
 
-    fn spawn_shared_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
-        self.rt.spawn_shared_lane(name, dir, lane)
-    }
-
     fn spawn_busy_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
         self.rt.spawn_busy_lane(name, dir, lane)
     }

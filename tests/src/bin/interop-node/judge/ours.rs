@@ -72,7 +72,9 @@ impl Ours {
         let nothing = || json!({});
         match operation {
             Operation::Lead(epoch) => {
-                answer(log.initialize_leader_epoch_blocking(*epoch).map(|()| nothing()), |error| error.kind())
+                answer(block_on(log.initialize_leader_epoch(*epoch)).map(|()| nothing()), |error| {
+                    error.kind()
+                })
             }
             Operation::Append { base, epoch, batch } => {
                 let appended = if *base == log.end_offset() {
@@ -95,22 +97,22 @@ impl Ours {
                     Err(reason) => Ok(Err(reason)),
                 }
             }
-            Operation::Flush => answer(log.flush_blocking().map(|()| nothing()), |error| error.kind()),
+            Operation::Flush => answer(block_on(log.flush()).map(|()| nothing()), |error| error.kind()),
             Operation::HighWatermark(offset) => {
                 log.update_high_watermark(*offset);
                 Ok(Ok(nothing()))
             }
             Operation::Truncate(offset) => {
                 log.resign();
-                answer(log.truncate_to_blocking(*offset).map(|_| nothing()), |error| error.kind())
+                answer(block_on(log.truncate_to(*offset)).map(|_| nothing()), |error| error.kind())
             }
             Operation::TruncateToEndOffset(end) => {
                 log.resign();
-                answer(log.truncate_to_end_offset_blocking(*end).map(|_| nothing()), |error| error.kind())
+                answer(block_on(log.truncate_to_end_offset(*end)).map(|_| nothing()), |error| error.kind())
             }
             Operation::TruncateToLatestSnapshot => {
                 log.resign();
-                let truncated = log.truncate_to_latest_snapshot_blocking();
+                let truncated = block_on(log.truncate_to_latest_snapshot());
                 answer(truncated.map(|truncated| json!({"truncated": truncated})), |error| error.kind())
             }
             Operation::EndOffsetForEpoch(epoch) => Ok(Ok(epoch_end(log.end_offset_for_epoch(*epoch)))),
@@ -131,15 +133,15 @@ impl Ours {
             }
             Operation::Receive { id, epoch, bytes } => self.receive(*id, *epoch, bytes),
             Operation::DeleteBefore(id) => {
-                answer(log.delete_before_blocking(*id).map(|_| nothing()), |error| error.kind())
+                answer(block_on(log.delete_before(*id)).map(|_| nothing()), |error| error.kind())
             }
-            Operation::Clean => answer(log.clean_blocking().map(|_| nothing()), |error| error.kind()),
+            Operation::Clean => answer(block_on(log.clean()).map(|_| nothing()), |error| error.kind()),
         }
     }
 
     fn read(&self, from: Offset, committed: bool, bytes_max: usize) -> Done {
         let isolation = if committed { Isolation::Committed } else { Isolation::Uncommitted };
-        let fetched = match answer(self.log.read_blocking(from, isolation, bytes_max), |error| error.kind())?
+        let fetched = match answer(block_on(self.log.read(from, isolation, bytes_max)), |error| error.kind())?
         {
             Ok(fetched) => fetched,
             Err(reason) => return Ok(Err(reason)),
@@ -158,13 +160,13 @@ impl Ours {
     fn receive(&self, id: SnapshotId, epoch: Epoch, bytes: &[u8]) -> Done {
         self.log.resign();
         let leader = Leader { node: NodeId(2), epoch };
-        let stored = self.log.store_snapshot_blocking(id, leader).and_then(|mut receiver| {
+        let stored = block_on(self.log.store_snapshot(id, leader)).and_then(|mut receiver| {
             for part in bytes.chunks(1000) {
                 let part =
                     SnapshotBytes::new(id, bytes.len() as u64, receiver.position(), part.to_vec().into());
-                receiver.write_blocking(leader, part)?;
+                block_on(receiver.write(leader, part))?;
             }
-            receiver.finish_blocking()
+            block_on(receiver.finish())
         });
         let stored = stored.map(|stored| json!({"isNew": true, "replaced": stored.has_replaced_log}));
         answer(stored, |error| error.kind())

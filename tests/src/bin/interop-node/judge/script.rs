@@ -11,6 +11,7 @@ use super::kafka::{Answer, Kafka};
 use super::operation::Operation;
 use super::ours::Ours;
 use kraftlog::codecs::properties::Properties;
+use kraftlog::io::rt::block_on;
 use kraftlog::{Epoch, MetadataLog};
 use serde_json::{Value, json};
 use std::error::Error;
@@ -109,7 +110,7 @@ impl<'s> Script<'s> {
             self.ours.log.earliest_snapshot().filter(|id| id.end_offset == self.ours.log.start_offset())
         {
             // Removes segments that have ended at the log start since the last cleaning.
-            self.ours.log.delete_before_blocking(id)?;
+            block_on(self.ours.log.delete_before(id))?;
         }
         self.kafka.must(&json!({"op": "close"}))?;
         self.ours.close()?;
