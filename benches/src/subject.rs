@@ -5,13 +5,14 @@ use crate::place::must;
 use crate::runtime::Runtime;
 use kraftlog::bare_log::{Isolation, MetadataDir, Ticket};
 use kraftlog::image::{Image, Replayer};
+use kraftlog::internal::read_in_order;
 use kraftlog::offline::snapshot_image;
-use kraftlog::snapshot::{SnapshotFile, fold_file};
+use kraftlog::snapshot::{self, read_batches};
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, SnapshotId};
 use kraftlog_codecs::batch::{Batch, Batches};
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_io::rt::block_on;
-use kraftlog_io::{BackendChoice, ThreadRt, atomic};
+use kraftlog_io::{BackendChoice, OpenHow, PortableDisk, ThreadRt, atomic};
 use std::borrow::Borrow;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -205,13 +206,13 @@ impl Subject {
     /// number of records.
     pub fn load_ahead(&self, checkpoint: &Checkpoint) -> u64 {
         let mut reader = must(block_on(self.log.open_snapshot(checkpoint.id)), &checkpoint.path);
-        let mut fold = Fold::default();
+        let mut records = 0;
         while let Some(batch) = must(block_on(reader.next_batch()), &checkpoint.path) {
             if !batch.is_control() {
-                fold.batch(&must(Batch::parse(batch.bytes()), &checkpoint.path), &checkpoint.path);
+                records += decode(&must(Batch::parse(batch.bytes()), &checkpoint.path), &checkpoint.path);
             }
         }
-        fold.records
+        records
     }
 
     /// The log end offset.
@@ -240,30 +241,33 @@ pub struct Checkpoint {
 
 /// Checks CRCs, header, and footer of a snapshot. Returns its length.
 pub fn verify(path: &Path) -> u64 {
-    must(kraftlog::snapshot::verify_file(path), path).bytes
+    must(block_on(snapshot::verify(&*PortableDisk::new(), path)), path).bytes
 }
 
 /// Reads a snapshot on this thread and decodes every record. Returns the number of records.
 pub fn load(path: &Path) -> u64 {
-    let mut file = must(SnapshotFile::open(path), path);
-    let mut fold = Fold::default();
-    while let Some(batch) = must(file.next_batch(), path) {
-        if !batch.header().is_control() {
-            fold.batch(&batch, path);
-        }
-    }
-    fold.records
+    let mut records = 0;
+    must(
+        block_on(read_batches(&*PortableDisk::new(), path, |_, batch| records += decode(batch, path))),
+        path,
+    );
+    records
 }
 
 /// As [`load`], on two threads.
 pub fn load_on_two_threads(path: &Path) -> u64 {
-    let folded = fold_file(path, TWO, Fold::default, |fold, batch| fold.batch(batch, path));
-    must(folded, path).iter().map(|fold| fold.records).sum()
+    let file = must(block_on(PortableDisk::new().open(path, OpenHow::Read)), path);
+    let mut records = 0;
+    must(
+        block_on(read_in_order(&*file, TWO, |batch| decode(batch, path), |_, _, count| records += count)),
+        path,
+    );
+    records
 }
 
 /// Reads a snapshot into an image, which gets the offset 1.
 pub fn load_image(path: &Path, threads: NonZeroUsize) -> Image {
-    let disk = kraftlog_io::PortableDisk::new();
+    let disk = PortableDisk::new();
     must(kraftlog_io::rt::block_on(snapshot_image(&*disk, path, SnapshotId::new(1, 1), threads)), path)
 }
 
@@ -299,28 +303,26 @@ pub fn replay(image: &Image, log: &[u8]) -> Image {
     replayer.image().clone()
 }
 
-/// Reads fields of each record, so that the compiler cannot remove the decoding.
-#[derive(Debug, Default)]
-struct Fold {
-    records: u64,
-    sum: u64,
-}
-
-impl Fold {
-    fn batch(&mut self, batch: &Batch<'_>, path: &Path) {
-        for record in must(batch.records(), path) {
-            let record = must(record, path);
-            self.sum += match must(MetadataRecord::decode(record.payload()), path).record {
-                MetadataRecord::Partition(partition) => {
-                    u64::from(partition.leader.cast_unsigned()) + partition.replicas.len() as u64
-                }
-                MetadataRecord::Topic(topic) => topic.name.len() as u64,
-                _ => 1,
-            };
-            self.records += 1;
-        }
-        std::hint::black_box(self.sum);
+/// Decodes the metadata records of a batch, and returns their number.
+fn decode(batch: &Batch<'_>, path: &Path) -> u64 {
+    if batch.header().is_control() {
+        return 0;
     }
+
+    let (mut records, mut sum) = (0, 0);
+    for record in must(batch.records(), path) {
+        let record = must(record, path);
+        sum += match must(MetadataRecord::decode(record.payload()), path).record {
+            MetadataRecord::Partition(partition) => {
+                u64::from(partition.leader.cast_unsigned()) + partition.replicas.len() as u64
+            }
+            MetadataRecord::Topic(topic) => topic.name.len() as u64,
+            _ => 1,
+        };
+        records += 1;
+    }
+    std::hint::black_box(sum);
+    records
 }
 
 /// Replaces one small file repeatedly on a lane.

@@ -532,10 +532,11 @@ fn a_caller_that_waits_for_its_turn_gets_it_when_the_one_before_it_leaves_the_li
         let second = {
             let budget = Arc::clone(&budget);
             thread::spawn(move || {
-                block_on(budget.build_and_take(|| Ok::<_, ()>([0; 2]))).expect("it is built").1.bytes()
+                block_on(budget.build_and_take(|| Ok::<_, ()>([0; 2]))).expect("it is built").1
             })
         };
         drop(first);
-        assert_eq!(second.join().expect("no panic"), 2);
+        let _share = second.join().expect("no panic");
+        assert_eq!(budget.used(), 8 + 2);
     });
 }

@@ -1,7 +1,7 @@
 //! Snapshots of the metadata state, in Kafka's checkpoint files.
 //!
-//! An open log gives a [`SnapshotWriter`], a [`SnapshotReader`], or a [`SnapshotReceiver`]. [`SnapshotFile`], [`verify_file`], and
-//! [`fold_file`] read a file without a log.
+//! An open log gives a [`SnapshotWriter`], a [`SnapshotReader`], or a [`SnapshotReceiver`]. [`verify`] and
+//! [`read_batches`] read a file without a log.
 //!
 //! A published snapshot never changes and is never replaced. A crash leaves `.part` files, which the next
 //! open removes, but never an incomplete file with a final name.
@@ -12,10 +12,7 @@ pub use crate::contents::catalog::{Catalog, checkpoint_path};
 pub use crate::files::snapshot::batches::SnapshotBatch;
 pub use crate::files::snapshot::complete::SnapshotSummary;
 pub use crate::files::snapshot::encode::{Head, SnapshotEncoder};
-pub use crate::files::snapshot::file::{SnapshotFile, verify_file};
-pub use crate::files::snapshot::file_async::{fold_file_async, verify_file_async};
-pub use crate::files::snapshot::fold::fold_file;
-pub use crate::files::snapshot::inspect::{inspect, verify};
+pub use crate::files::snapshot::without_log::{read_batches, verify};
 pub use crate::lane::snapshot_reader::SnapshotReader;
 pub use crate::log::snapshot::receive::SnapshotReceiver;
 pub use crate::log::snapshot::write::{Frozen, SnapshotWriter};

@@ -23,14 +23,6 @@ pub fn skip_for(memory: &[u8], position: u64) -> usize {
     position.wrapping_sub(memory.as_ptr().addr()) % PAGE_BYTES
 }
 
-/// Zeros that reads can replace: room for at least `len` bytes and the ones that [`skip_for`] leaves out.
-pub fn room_for(len: usize) -> Vec<u8> {
-    let len = len.saturating_add(PAGE_BYTES).next_multiple_of(ROOM_STEP_BYTES);
-    let mut memory = vec![0; len];
-    ask_for_large_pages(memory.as_mut_ptr(), len);
-    memory
-}
-
 /// Asks Linux for pages of 2 MiB. With pages of 4 KiB, it can take 1.8 times as long to decode the records of a batch of 8 MiB,
 /// because the processor looks up the address of each page. If there are no large ones, the memory has small ones.
 #[cfg(target_os = "linux")]

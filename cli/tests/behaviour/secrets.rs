@@ -17,7 +17,6 @@ use kraftlog_core::format::FormatRequest;
 use kraftlog_core::node::NodeConfig;
 use kraftlog_core::quorum::Member;
 use kraftlog_core::settings::Settings;
-use kraftlog_core::snapshot::SnapshotFile;
 use kraftlog_io::rt::block_on;
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -219,8 +218,8 @@ impl Search {
         let id = block_on(leader.loader().write_snapshot()).unwrap().id;
         let log = leader.unchecked_log();
         self.value(block_on(log.snapshot_bytes(id, 0, 1 << 20)).unwrap());
-        let mut snapshot = SnapshotFile::open(log.snapshot_path(id)).unwrap();
-        self.value(snapshot.next_batch().unwrap());
+        let mut snapshot = block_on(log.open_snapshot(id)).unwrap();
+        self.value(block_on(snapshot.next_batch()).unwrap());
         self.value(snapshot);
 
         let torn = data_batch(end, leadership.epoch().0, &encoded(password().into()));

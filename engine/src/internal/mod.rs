@@ -3,7 +3,7 @@
 //! Each item is a rule or a name that must exist only once. Before you add one, see whether [`inspect`](crate::inspect) has the answer.
 
 mod faults;
-mod image_load;
+mod in_order;
 mod log_end;
 mod methods;
 #[cfg(feature = "sim")]
@@ -20,6 +20,8 @@ pub use crate::recover::read::found_dir::{RESTORE_MARKS, RESTORE_STAGE_DIR};
 pub use crate::values::config::SEGMENT_BYTES_MAX;
 
 // Readers.
+pub use crate::files::snapshot::inspect::inspect as inspect_snapshot;
+pub use crate::files::snapshot::without_log::file_changed_error;
 pub use crate::files::zeros::{is_zero, len_before_zeros};
 pub use crate::inspect::resume::intact_batch;
 pub use crate::node::mismatch::{Eligibility, Lack, Mismatch, RESTORE_EPOCH_DISTANCE, Standing, Trace};
@@ -28,8 +30,8 @@ pub use crate::node::unknown_partitions::{UnknownPartition, UnknownPartitions};
 pub use crate::recover::read::after_bad_batch::data_len;
 pub use crate::recover::read::batch_reader::BatchReader;
 pub use crate::recover::read::found_dir::small_file;
-pub use image_load::pack_snapshot;
-pub use snapshots::{file_changed_error, plan_if_snapshot_unusable, snapshot_batches};
+pub use in_order::read_in_order;
+pub use snapshots::plan_if_snapshot_unusable;
 
 // Rules of recovery.
 pub use crate::contents::control::check_kraft_version;

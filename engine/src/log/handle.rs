@@ -266,7 +266,7 @@ impl MetadataLog {
         &self.shared().dir
     }
 
-    /// The file of a snapshot, for [`fold_file`](crate::snapshot::fold_file) and other readers. Cleaning may remove it.
+    /// The file of a snapshot, for [`read_batches`](crate::snapshot::read_batches) and other readers. Cleaning may remove it.
     pub fn snapshot_path(&self, id: SnapshotId) -> PathBuf {
         checkpoint_path(&self.shared().part_dir, id)
     }

@@ -216,12 +216,6 @@ impl Share {
         self.bytes += std::mem::take(&mut other.bytes);
     }
 
-    /// Number of bytes.
-    #[cfg(all(test, loom))]
-    pub(crate) fn bytes(&self) -> usize {
-        self.bytes
-    }
-
     /// Keeps only `bytes`, and gives back the rest.
     pub(crate) fn shrink_to(&mut self, bytes: usize) {
         if bytes < self.bytes {

@@ -2,7 +2,7 @@
 
 use super::place::{Ground, Place};
 use flate2::read::GzDecoder;
-use kraftlog::snapshot::{SnapshotError, SnapshotSummary, verify_file};
+use kraftlog::snapshot::{SnapshotError, SnapshotSummary, verify};
 use std::fs::{self, File};
 use std::io::{Read, Write};
 use std::os::unix::fs::{FileExt, PermissionsExt};
@@ -187,16 +187,10 @@ impl Place {
         }
     }
 
-    /// Checks a checkpoint with the reader for files of the real disk.
+    /// Checks a checkpoint.
     pub fn verify(&self, path: &Path) -> Result<SnapshotSummary, SnapshotError> {
-        match &*self.ground {
-            Ground::Real(_) => verify_file(path),
-            Ground::Sim(_) => {
-                let mut copy = tempfile::NamedTempFile::new().expect("a temporary file");
-                copy.write_all(&self.read(path)).expect("a file written");
-                verify_file(copy.path())
-            }
-        }
+        let path = path.to_path_buf();
+        self.on_disk(async move |disk| verify(&*disk, &path).await)
     }
 }
 

@@ -239,7 +239,7 @@ fn offline_writes_nothing_and_the_tools_read_no_log_by_themselves() {
                 "atomic::",
                 "lock_dir",
             ],
-            _ => &["BatchReader", "read_segments", "snapshot_batches"],
+            _ => &["BatchReader", "read_segments", "read_batches"],
         };
         assert_eq!(banned.iter().find(|name| text.contains(**name)), None, "{module:?}");
     }

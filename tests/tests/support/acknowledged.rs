@@ -11,6 +11,7 @@ use kraftlog::codecs::batch::Batches;
 use kraftlog::codecs::metadata::{MetadataRecord, TopicRecord};
 use kraftlog::io::rt::block_on;
 use kraftlog::{MetadataLog, Offset, OpenReport, SnapshotId, snapshot};
+use kraftlog_io::PortableDisk;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
@@ -117,7 +118,7 @@ impl Acknowledged {
         {
             let file = entry.path();
             if file.extension().is_some_and(|extension| extension == "checkpoint") {
-                snapshot::verify_file(&file)
+                block_on(snapshot::verify(&*PortableDisk::new(), &file))
                     .unwrap_or_else(|error| panic!("{}: {}; {context}", file.display(), chain(&error)));
             }
         }

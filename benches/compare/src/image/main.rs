@@ -12,7 +12,7 @@
 //! - *Restart of a voter*: from `MemberBuilder::start` until its loader has the image of the snapshot that it has
 //!   written itself. Kafka only loads that file.
 //! - *Checkpoint to image*: from a file in the page cache to an image that can be read, with checksums.
-//! - *Decoding alone*: `fold_file` reads, checks, and decodes every record of that file, and keeps nothing.
+//! - *Decoding alone*: the loader's reader checks that file, decodes every record, and keeps nothing.
 //! - *A new image after one change*: 100,000 leader changes, each in another topic than the one before. The
 //!   time of kraftlog also includes decoding the record and freeing the old image.
 //! - *Replay of the failed broker*: 100,000 partition changes in batches of up to 10,000, from a file to the

@@ -6,8 +6,8 @@
 //! of a large batch is used again after the caller has dropped it.
 
 use crate::files::snapshot::complete::{BatchScan, SnapshotSummary, Step};
-use crate::files::snapshot::file::READ_BYTES;
 use crate::values::snapshot::fault::SnapshotFault;
+use crate::values::snapshot::head::SnapshotHead;
 use bytes::{Bytes, BytesMut};
 use kraftlog_codecs::batch::{Batch, BatchHeader, Records};
 use kraftlog_codecs::error::DecodeError;
@@ -17,6 +17,9 @@ use kraftlog_io::buf::{ROOM_STEP_BYTES, for_read};
 use kraftlog_io::{File, IoError};
 use std::collections::VecDeque;
 use std::fmt;
+
+/// Size of a read.
+pub(crate) const READ_BYTES: usize = 256 * 1024;
 
 /// A checked batch of a snapshot, which owns its bytes. Clones share them.
 #[derive(Clone)]
@@ -88,12 +91,27 @@ pub(crate) struct Batches<'a> {
     buf: BytesMut,
     read: u64,
     lent: VecDeque<Bytes>,
+    has_shrunk: bool,
 }
 
 impl<'a> Batches<'a> {
     pub(crate) fn new(file: &'a dyn File, len: u64) -> Batches<'a> {
         let (scan, buf) = (BatchScan::new(len), BytesMut::new());
-        Batches { file, len, scan, buf, read: 0, lent: VecDeque::new() }
+        Batches { file, len, scan, buf, read: 0, lent: VecDeque::new(), has_shrunk: false }
+    }
+
+    /// For a reader that judges the control records itself.
+    pub(crate) fn of_any_quorum(file: &'a dyn File, len: u64) -> Batches<'a> {
+        Batches { scan: BatchScan::of_any_quorum(len), ..Batches::new(file, len) }
+    }
+
+    pub(crate) fn head(&self) -> Option<&SnapshotHead> {
+        self.scan.head()
+    }
+
+    /// True after a fault if the file has become shorter than `len`.
+    pub(crate) fn has_shrunk(&self) -> bool {
+        self.has_shrunk
     }
 
     /// The next batch with a correct CRC. Do not call it again after the end or a fault.
@@ -119,6 +137,7 @@ impl<'a> Batches<'a> {
             self.buf = self.file.read_at(self.read, piece, std::mem::take(&mut self.buf)).await?;
             let now = self.buf.len() - had;
             if now == 0 {
+                self.has_shrunk = true;
                 let (size, left) = (self.len - position, self.read - position);
                 return Ok(Err(SnapshotFault::Truncated { position, size, left }));
             }

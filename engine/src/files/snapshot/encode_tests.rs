@@ -1,7 +1,9 @@
 //! Compares the encoder with files that Kafka's own writer made.
 
 use super::*;
-use crate::files::snapshot::file::SnapshotFile;
+use crate::files::snapshot::without_log::read_batches;
+use kraftlog_io::PortableDisk;
+use kraftlog_io::rt::block_on;
 use std::cell::Cell;
 use std::path::{Path, PathBuf};
 
@@ -27,20 +29,20 @@ impl Source {
             times: Vec::new(),
             values: Vec::new(),
         };
-        let mut file = SnapshotFile::open(path).unwrap();
-        while let Some(batch) = file.next_batch().unwrap() {
+        let disk = PortableDisk::new();
+        let reading = read_batches(&*disk, path, |_, batch| {
             let header = batch.header();
             source.epoch = Epoch(header.leader_epoch);
             source.times.push(header.base_timestamp);
             if !header.is_control() {
                 source.values.extend(batch.records().unwrap().map(|r| r.unwrap().value.unwrap().to_vec()));
             }
-        }
-        let head = file.head().unwrap();
+        });
+        let head = block_on(reading).unwrap();
         source.head = Head {
             last_contained_log_timestamp: head.last_contained_log_timestamp,
             kraft_version: head.kraft_version.unwrap_or(0),
-            voters: head.voters.clone(),
+            voters: head.voters,
         };
         source
     }

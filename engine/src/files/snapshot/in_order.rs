@@ -5,8 +5,8 @@
 //! for the worker that has that one. It waits only while another worker joins. Each worker has a buffer for one batch, and the results
 //! that come early are at most those of the complete file. A worker is a lane or one of [`on_threads`].
 
+use crate::files::snapshot::batches::READ_BYTES;
 use crate::files::snapshot::complete::{FRONT_BYTES, FileCheck, check_crc};
-use crate::files::snapshot::file::READ_BYTES;
 use crate::sync::Mutex;
 use crate::values::snapshot::fault::{SnapshotError, SnapshotFault};
 use crate::values::snapshot::head::SnapshotHead;
@@ -166,21 +166,15 @@ impl<S, T> InOrder<S, T> {
     }
 }
 
-/// Runs `work` on this many new threads, or on fewer if the system has no more, and `own` on this one.
-pub(crate) fn on_threads<R: Send>(
-    threads: usize,
-    work: impl Fn() -> R + Sync,
-    own: impl FnOnce() -> R,
-) -> Vec<R> {
+/// Runs `work` on this many new threads, or on fewer if the system has no more.
+pub(crate) fn on_threads(threads: usize, work: impl Fn() + Sync) {
     std::thread::scope(|scope| {
         let thread = || std::thread::Builder::new().name("kraftlog-snapshot-read".to_owned());
-        let others = Vec::from_iter((0..threads).map_while(|_| thread().spawn_scoped(scope, &work).ok()));
-        let own = own();
-        let others = others
-            .into_iter()
-            .map(|other| other.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)));
-        std::iter::once(own).chain(others).collect()
-    })
+        let started = Vec::from_iter((0..threads).map_while(|_| thread().spawn_scoped(scope, &work).ok()));
+        for thread in started {
+            thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+        }
+    });
 }
 
 async fn find_batches(

@@ -5,8 +5,8 @@
 //! together, and only these are open, however many there are.
 
 use crate::contents::catalog::{Catalog, checkpoint_path};
+use crate::files::snapshot::batches::READ_BYTES;
 use crate::files::snapshot::complete::{BatchScan, SnapshotSummary, Step, Verifier};
-use crate::files::snapshot::file::READ_BYTES;
 use crate::files::steps::for_all;
 use crate::values::snapshot::fault::SnapshotFault;
 use crate::values::snapshot::head::{Inspected, SnapshotHead};
@@ -62,7 +62,10 @@ pub async fn inspect(
 ///
 /// # Errors
 /// Those of the disk.
-pub async fn verify(file: &dyn File, len: u64) -> Result<Result<SnapshotSummary, SnapshotFault>, IoError> {
+pub(crate) async fn verify(
+    file: &dyn File,
+    len: u64,
+) -> Result<Result<SnapshotSummary, SnapshotFault>, IoError> {
     let mut verifier = Verifier::new(len);
     let mut buf = BytesMut::new();
     let mut position = 0;

@@ -8,13 +8,11 @@ use kraftlog::codecs::batch::{Attributes, Batch, CRC_FROM, HEADER_BYTES, LENGTH_
 use kraftlog::codecs::crc::crc32c;
 use kraftlog::codecs::error::DecodeError;
 use kraftlog::format::{FormatPlan, FormatRequest};
-use kraftlog::io::rt::block_on;
 use kraftlog::io::{BackendChoice, Disk, Rt};
 use kraftlog::node::{Ensemble, Node, StartFindings};
-use kraftlog::snapshot::{self, SnapshotError, fold_file_async, verify_file_async};
+use kraftlog::snapshot::{self};
 use kraftlog::{Bytes, LogConfig, MetadataLog, Offset, SnapshotId};
 use std::io::Write;
-use std::num::NonZeroUsize;
 
 /// What `tokio::spawn` asks of a future.
 fn send<F: Future + Send>(future: F) -> F {
@@ -29,6 +27,8 @@ fn futures_without_a_log_are_send(disk: &dyn Disk, rt: &dyn Rt, request: &Format
         plan.execute(disk, rt, |_| {}).await.unwrap();
         kraftlog::format::format(request).await.unwrap();
     }));
+    drop(send(snapshot::verify(disk, path)));
+    drop(send(snapshot::read_batches(disk, path, |_, _| {})));
     drop(send(Ensemble::load(disk, &[], path)));
     drop(send(StartFindings::read(disk, config)));
     drop(send(kraftlog::node::check_log(disk, config)));
@@ -40,21 +40,6 @@ fn futures_without_a_log_are_send(disk: &dyn Disk, rt: &dyn Rt, request: &Format
         let (log, _) = MetadataLog::open_alone(path, LogConfig::for_own_records()).await.unwrap();
         log.free_before(Offset::ZERO).await.unwrap();
     }));
-}
-
-#[test]
-fn a_snapshot_file_is_read_without_blocking() {
-    let dir = tempfile::tempdir().unwrap();
-    let (path, file) = (dir.path().join("snapshot"), snapshot_file(SnapshotId::new(9, 1), None, 7));
-    std::fs::write(&path, &file).unwrap();
-    assert_eq!(block_on(send(verify_file_async(&path))).unwrap().records, 9);
-    let count =
-        fold_file_async(&path, NonZeroUsize::MIN, || 0, |sum, batch| *sum += batch.header().records_count);
-    assert_eq!(block_on(send(count)).unwrap(), [7]);
-    let panics = || block_on(fold_file_async(&path, NonZeroUsize::MIN, || (), |(), _| panic!("own")));
-    assert_eq!(std::panic::catch_unwind(panics).unwrap_err().downcast_ref(), Some(&"own"));
-    std::fs::write(&path, &file[..file.len() - 1]).unwrap();
-    assert!(matches!(block_on(verify_file_async(&path)), Err(SnapshotError::Invalid { .. })));
 }
 
 pub(crate) fn gzip(batch: &[u8]) -> Vec<u8> {

@@ -7,7 +7,6 @@ use kraftlog::bare_log::MetadataDir;
 use kraftlog::image::Image;
 use kraftlog::loader::Loader;
 use kraftlog::offline::snapshot_image;
-use kraftlog::snapshot::fold_file;
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, SnapshotId};
 use kraftlog_codecs::metadata::{ArrayBuf, MetadataRecord, PartitionRecord};
 use kraftlog_codecs::uuid::Uuid;
@@ -43,7 +42,7 @@ fn eight_loads_on_16_threads_leave_little_more_memory_than_on_one() {
     write_snapshot(dir.path());
 
     let mut too_large = Vec::new();
-    for reader in ["loader", "offline", "fold"] {
+    for reader in ["loader", "offline"] {
         let [one, many] = [1, 16].map(|threads| resident_kib(dir.path(), reader, threads));
         println!("{reader}: {one} KiB with one thread, {many} KiB with 16");
         if many * 10 > one * 12 {
@@ -123,10 +122,8 @@ fn read_eight_times(reader: &str, threads: NonZeroUsize) {
 
         if let Some(loader) = &loader {
             last = Some(block_on(loader.wait_for(ID.end_offset)).unwrap());
-        } else if reader == "offline" {
-            last = Some(block_on(snapshot_image(&*PortableDisk::new(), &path, ID, threads)).unwrap());
         } else {
-            fold_file(&path, threads, || (), |(), _| ()).unwrap();
+            last = Some(block_on(snapshot_image(&*PortableDisk::new(), &path, ID, threads)).unwrap());
         }
 
         log.close_blocking().unwrap();

@@ -10,7 +10,7 @@ use fastrand::Rng;
 use kraftlog::image::{Image, ReplayError, SnapshotLoader};
 use kraftlog::loader::{LoadError, Loader};
 use kraftlog::offline::{StateError, snapshot_image};
-use kraftlog::snapshot::{Head, SnapshotEncoder, SnapshotError, SnapshotFault, SnapshotFile, fold_file};
+use kraftlog::snapshot::{Head, SnapshotEncoder, SnapshotError, SnapshotFault, read_batches};
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, SnapshotId};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions, Batches};
 use kraftlog_codecs::metadata::{AccessControlEntryRecord, ArrayBuf, ConfigRecord, PartitionRecord};
@@ -92,20 +92,19 @@ fn snapshot(seed: u64) -> Vec<u8> {
 }
 
 fn expected(path: &Path) -> Expected {
-    let (mut file, mut loader) = (SnapshotFile::open(path).unwrap(), SnapshotLoader::new(1, 1));
-    // The offsets of the records begin after the header.
-    loader.apply_batch(&file.next_batch().unwrap().unwrap()).unwrap();
-    let fault = loop {
-        match file.next_batch() {
-            Ok(Some(batch)) if batch.header().is_control() => {}
-            Ok(Some(batch)) => {
-                batch.records().unwrap().for_each(|record| _ = loader.apply_record(record.unwrap().payload()))
-            }
-            Ok(None) => break None,
-            Err(SnapshotError::Invalid { fault, .. }) => break Some(fault),
-            Err(error) => panic!("{error}"),
+    let (disk, mut loader) = (PortableDisk::new(), SnapshotLoader::new(1, 1));
+    let reading = read_batches(&*disk, path, |position, batch| {
+        if position == 0 {
+            // The offsets of the records begin after the header.
+            loader.apply_batch(batch).unwrap();
+        } else if !batch.header().is_control() {
+            batch.records().unwrap().for_each(|record| _ = loader.apply_record(record.unwrap().payload()));
         }
-    };
+    });
+    let fault = block_on(reading).err().map(|error| match error {
+        SnapshotError::Invalid { fault, .. } => fault,
+        error => panic!("{error}"),
+    });
     Expected { image: loader.finish(), fault }
 }
 
@@ -281,14 +280,4 @@ fn a_snapshot_with_a_compressed_batch_is_loaded_on_one_lane() {
     let loader = Loader::start_without_node(&log).unwrap();
     assert!(machine.block_on(loader.wait_for(ID.end_offset)).unwrap() == image);
     assert_eq!(opens.load(Relaxed), 1);
-}
-
-#[test]
-fn a_fold_may_block_and_may_run_inside_a_future() {
-    let file = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(&file, sound().0).unwrap();
-    let fold = |visit: fn()| {
-        fold_file(file.path(), NonZeroUsize::MIN, || 0, |count, _| (visit(), *count += 1).1).unwrap()
-    };
-    assert_eq!(block_on(async { fold(|| ()) }), fold(|| block_on(async {})));
 }

@@ -2,7 +2,9 @@
 
 use crate::support::fixtures;
 use kraftlog::Epoch;
-use kraftlog::snapshot::{Head, SnapshotEncoder, SnapshotFile};
+use kraftlog::snapshot::{Head, SnapshotEncoder, read_batches};
+use kraftlog_io::PortableDisk;
+use kraftlog_io::rt::block_on;
 
 #[test]
 fn a_large_snapshot_has_the_same_bytes_as_that_of_a_running_kafka() {
@@ -10,15 +12,14 @@ fn a_large_snapshot_has_the_same_bytes_as_that_of_a_running_kafka() {
     let mut kafkas = tempfile::NamedTempFile::new().unwrap();
     std::io::copy(&mut flate2::read::GzDecoder::new(std::fs::File::open(packed).unwrap()), &mut kafkas)
         .unwrap();
-    let (mut file, mut times, mut values) =
-        (SnapshotFile::open(kafkas.path()).unwrap(), Vec::new(), Vec::new());
-    while let Some(batch) = file.next_batch().unwrap() {
+    let (disk, mut times, mut values) = (PortableDisk::new(), Vec::new(), Vec::new());
+    let reading = read_batches(&*disk, kafkas.path(), |_, batch| {
         times.push(batch.header().base_timestamp);
         if !batch.header().is_control() {
             values.extend(batch.records().unwrap().map(|record| record.unwrap().payload().to_vec()));
         }
-    }
-    let found = file.head().unwrap().clone();
+    });
+    let found = block_on(reading).unwrap();
     let (kraft_version, voters) = (found.kraft_version.unwrap_or(0), found.voters);
     let head =
         Head { last_contained_log_timestamp: found.last_contained_log_timestamp, kraft_version, voters };

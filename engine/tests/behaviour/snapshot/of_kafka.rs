@@ -2,9 +2,11 @@
 //! classes read from it.
 
 use flate2::read::GzDecoder;
-use kraftlog::snapshot::{SnapshotFile, verify_file};
+use kraftlog::snapshot::{read_batches, verify};
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::metadata::MetadataRecord;
+use kraftlog_io::PortableDisk;
+use kraftlog_io::rt::block_on;
 use serde_json::Value;
 use std::collections::HashMap;
 use std::fs::{self, File};
@@ -46,8 +48,8 @@ fn type_name_and_data(control: bool, key: Option<&[u8]>, value: &[u8]) -> (Strin
 fn check(path: &Path, expected: &[Value]) {
     let name = path.display();
     let mut lines = expected.iter().filter(|line| line["kind"] != "file");
-    let mut file = SnapshotFile::open(path).unwrap();
-    while let Some(batch) = file.next_batch().unwrap() {
+    let disk = PortableDisk::new();
+    let reading = read_batches(&*disk, path, |_, batch| {
         let (header, line) = (*batch.header(), lines.next().unwrap());
         assert_eq!(line["kind"], "batch", "{name}");
         for (field, ours) in [
@@ -69,12 +71,13 @@ fn check(path: &Path, expected: &[Value]) {
             let (type_name, data) = type_name_and_data(header.is_control(), record.key, value);
             assert_eq!((&line["type"], &line["data"]), (&Value::String(type_name), &data), "{name}");
         }
-    }
-    let (summary, line) = (file.summary().unwrap(), lines.next().unwrap());
+    });
+    block_on(reading).unwrap();
+
+    let (summary, line) = (block_on(verify(&*disk, path)).unwrap(), lines.next().unwrap());
     assert_eq!((&line["kind"], line["trailingBytes"].as_u64()), (&Value::from("end"), Some(0)), "{name}");
     assert_eq!(line["batches"].as_u64(), Some(summary.batches), "{name}");
     assert_eq!(line["records"].as_u64(), Some(summary.records), "{name}");
-    assert_eq!(verify_file(path).unwrap(), summary, "{name}");
 }
 
 /// Checks all published snapshots below `dir`, and returns their number.

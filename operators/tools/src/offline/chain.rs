@@ -8,8 +8,8 @@ use super::walk::Walk;
 use kraftlog_codecs::batch::{Batch, BatchHeader};
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_core::internal::{file_changed_error, snapshot_batches};
-use kraftlog_core::snapshot::{SnapshotFault, checkpoint_path};
+use kraftlog_core::internal::file_changed_error;
+use kraftlog_core::snapshot::{SnapshotError, SnapshotFault, checkpoint_path, read_batches};
 use kraftlog_core::{Epoch, EpochEnd, Offset, SnapshotId};
 use kraftlog_io::{Disk, IoError};
 use std::collections::HashMap;
@@ -182,18 +182,25 @@ impl Chain {
             }
         };
         if let Some((_, path)) = &self.snapshot {
-            let read = snapshot_batches(
-                disk,
-                path,
-                |_| {},
-                |_, batch| batch.with_decompressed(|batch| visit_batch(batch, false)),
-            );
-            read.await?.map_err(|fault| Stop::<()>::Snapshot(fault).into_io(self))?;
+            let read = read_batches(disk, path, |_, batch| {
+                batch.with_decompressed(|batch| visit_batch(batch, false))
+            });
+            content_of(read.await)?.map_err(|fault| Stop::<()>::Snapshot(fault).into_io(self))?;
         }
         let read = self.read_log::<()>(disk, &|_| {}, |_, _, batch| {
             visit_batch(batch, true);
             Ok(())
         });
         read.await.map_err(|stop| stop.into_io(self))
+    }
+}
+
+/// Tells a fault in a snapshot from an error of the disk.
+pub(super) fn content_of<T>(read: Result<T, SnapshotError>) -> Result<Result<T, SnapshotFault>, IoError> {
+    match read {
+        Ok(content) => Ok(Ok(content)),
+        Err(SnapshotError::Invalid { fault, .. }) => Ok(Err(fault)),
+        Err(SnapshotError::Io(error)) => Err(error),
+        Err(other) => unreachable!("the file is read without a log: {other}"),
     }
 }

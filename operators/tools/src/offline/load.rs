@@ -5,9 +5,9 @@
 
 use super::chain::Stop;
 use super::progress::{OnProgress, Progress};
-use kraftlog_codecs::batch::BatchHeader;
+use kraftlog_codecs::batch::{Batch, BatchHeader};
 use kraftlog_core::SnapshotId;
-use kraftlog_core::internal::{file_changed_error, pack_snapshot};
+use kraftlog_core::internal::{file_changed_error, read_in_order};
 use kraftlog_core::snapshot::SnapshotError;
 use kraftlog_image::{Image, PackedBatch, ReplayError, SnapshotLoader};
 use kraftlog_io::{Disk, OpenHow, heap};
@@ -46,7 +46,9 @@ impl<'a> Load<'a> {
         let mut loader = SnapshotLoader::new(id.end_offset.0, id.epoch.0);
 
         let mut applied = Ok(());
-        let packing = pack_snapshot(&*file, loader.packer(), self.threads, |position, header, packed| {
+        let mut packer = loader.packer();
+        let pack = move |batch: &Batch<'_>| batch.with_decompressed(|batch| packer.pack(batch));
+        let packing = read_in_order(&*file, self.threads, pack, |position, header, packed| {
             if applied.is_ok() {
                 applied = apply(&mut loader, position, header, packed);
             }

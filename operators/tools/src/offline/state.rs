@@ -10,7 +10,8 @@ use super::load::Load;
 use super::progress::{Progress, Task};
 use super::state_files::StateFiles;
 use kraftlog_codecs::batch::Batch;
-use kraftlog_core::snapshot::{SnapshotFault, inspect};
+use kraftlog_core::internal::inspect_snapshot;
+use kraftlog_core::snapshot::SnapshotFault;
 use kraftlog_core::{Epoch, EpochEnd, Offset, SnapshotId};
 use kraftlog_image::{Image, ReplayError, Replayer};
 use kraftlog_io::disk::BoxFuture;
@@ -266,7 +267,7 @@ async fn choose_snapshot(
 
 /// The time of the last log record in a snapshot.
 pub(super) async fn time_ms(disk: &dyn Disk, path: &Path) -> Result<i64, StateError> {
-    let head = inspect(disk, path, disk.stat(path).await?.map_or(0, |entry| entry.len)).await?;
+    let head = inspect_snapshot(disk, path, disk.stat(path).await?.map_or(0, |entry| entry.len)).await?;
     Ok(head
         .map_err(|source| StateError::Snapshot { path: path.to_path_buf(), source })?
         .last_contained_log_timestamp)

@@ -2,16 +2,15 @@
 
 use super::records::{Records, Source};
 use super::segments::Log;
+use crate::offline::chain::content_of;
 use crate::offline::finding::{Finding, Fix};
 use crate::offline::kind::{Kind, Remedy};
 use crate::offline::progress::Progress;
 use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
 use kraftlog_core::inspect::{LogExtent, LogFiles};
-use kraftlog_core::internal::{
-    Inspected, epoch_at, is_in_place, is_redundant, snapshot_batches, with_causes,
-};
-use kraftlog_core::snapshot::{SnapshotFault, checkpoint_path};
+use kraftlog_core::internal::{Inspected, epoch_at, is_in_place, is_redundant, with_causes};
+use kraftlog_core::snapshot::{SnapshotFault, checkpoint_path, read_batches};
 use kraftlog_core::{SnapshotId, VoterSet};
 use kraftlog_io::IoError;
 use std::collections::BTreeSet;
@@ -33,8 +32,8 @@ pub(super) async fn read_all(job: Job<'_>, found: &LogFiles, records: Records) -
     for (id, len) in Vec::from_iter(found.snapshots().known()) {
         let path = &checkpoint_path(&job.place.part_dir, id);
         let (mut next, mut misplaced) = (0, None);
-        let progress = |bytes| (job.progress)(Progress::Bytes(bytes));
-        let content = snapshot_batches(job.disk, path, progress, |position, batch| {
+        let read = read_batches(job.disk, path, |position, batch| {
+            (job.progress)(Progress::Bytes(batch.bytes().len() as u64));
             records.check(Source { path, position, snapshot: Some(id.end_offset) }, batch);
             if !is_in_place(batch.header(), id, next) && misplaced.is_none() {
                 let (base, epoch) = (batch.header().base_offset, batch.header().leader_epoch);
@@ -44,8 +43,8 @@ pub(super) async fn read_all(job: Job<'_>, found: &LogFiles, records: Records) -
                     Some(Finding::new(Kind::SnapshotInvalid, path, expected, found).at(position, None));
             }
             next = batch.header().next_offset();
-        })
-        .await?;
+        });
+        let content = content_of(read.await)?;
         let mut findings = std::mem::take(&mut records.findings);
         findings.extend(content.as_ref().err().map(|fault| damaged(path, fault)).or(misplaced));
         if content.is_ok() && findings.iter().all(Finding::is_not_understood) {
