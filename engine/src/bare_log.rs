@@ -6,18 +6,18 @@
 //!
 //! | operation | it takes or returns | its errors |
 //! | --- | --- | --- |
-//! | lock a directory | [`MetadataDir`] | [`DirError`] |
-//! | [open](MetadataLog::open) | [`LogConfig`](crate::LogConfig), [`Role`], [`OpenReport`](crate::OpenReport) | [`OpenError`], [`LogConfigError`] |
+//! | lock a directory | [`MetadataDir`] | [`OpenError`] |
+//! | [open](MetadataLog::open) | [`LogConfig`](crate::LogConfig), [`Role`], [`OpenReport`](crate::OpenReport) | [`OpenError`] |
 //! | [open without a quorum](MetadataLog::open_alone), [free](MetadataLog::free_before) | [`LogConfig::for_own_records`](crate::LogConfig::for_own_records) | [`EngineError`](crate::EngineError) |
-//! | [vote](MetadataLog::vote) | [`VoteOutcome`], [`QuorumStateFile`] | [`QuorumWriteError`] |
-//! | [lead](MetadataLog::become_leader) | [`FetchAnswer`], [`Validity`] | [`LeadError`], [`EpochError`], [`LeaderChangeError`] |
+//! | [vote](MetadataLog::vote) | [`VoteOutcome`], [`QuorumStateFile`] | [`ElectionError`] |
+//! | [lead](MetadataLog::become_leader) | [`FetchAnswer`], [`Validity`] | [`ElectionError`], [`ElectionError`], [`ElectionError`] |
 //! | [append](MetadataLog#which-append) | [`Ticket`], [`Appended`] | [`AppendError`] |
-//! | [follow](MetadataLog#follow) | [`Leader`], [`EpochEnd`], [`FetchOutcome`], [`FollowerAppend`] | [`FetchError`], [`TruncateError`] |
-//! | [read](MetadataLog::read) | [`Isolation`], [`Fetched`] | [`ReadError`] |
+//! | [follow](MetadataLog#follow) | [`Leader`], [`EpochEnd`], [`FetchOutcome`], [`FollowerAppend`] | [`LogError`], [`LogError`] |
+//! | [read](MetadataLog::read) | [`Isolation`], [`Fetched`] | [`LogError`] |
 //! | [replay](MetadataLog::replay) | [`Replay`], [`Replayed`], [`ReplayBatch`] | [`ReplayError`], [`ReplayConflict`] |
-//! | [wait for a change](MetadataLog::watch) | [`Watch`], [`Ends`](crate::Ends) | [`WaitError`] |
-//! | [remove old records](MetadataLog::clean) | [`RetentionHold`] | [`DeleteError`] |
-//! | [close](MetadataLog::close) | [`CloseReport`] | [`CloseError`] |
+//! | [wait for a change](MetadataLog::watch) | [`Watch`], [`Ends`](crate::Ends) | [`LogError`] |
+//! | [remove old records](MetadataLog::clean) | [`RetentionHold`] | [`LogError`] |
+//! | [close](MetadataLog::close) | [`CloseReport`] | [`LogError`] |
 //!
 //! After a failed sync, each write fails with [`Fenced`] as its cause. The types for snapshots are in
 //! [`snapshot`](crate::snapshot).
@@ -27,30 +27,29 @@
 // The name of this module is not `log`: after `use kraftlog::*`, that name would hide the crate `log`.
 
 pub use crate::contents::observed::Watch;
-pub use crate::files::dir::{DirError, MetadataDir};
+pub use crate::files::dir::MetadataDir;
 pub use crate::log::append_as_follower::FollowerAppend;
-pub use crate::log::fetch::{FetchAnswer, FetchError, FetchOutcome};
+pub use crate::log::fetch::{FetchAnswer, FetchOutcome};
 #[doc(alias("WAL", "write-ahead log", "journal"))]
 pub use crate::log::handle::MetadataLog;
-pub use crate::log::replay::{Replay, ReplayBatch, ReplayError, Replayed};
+pub use crate::log::replay::{Replay, ReplayBatch, Replayed};
 #[doc(alias("completion handle"))]
 pub use crate::log::ticket::Ticket;
 pub use crate::log::vote::QuorumStateFile;
-pub use crate::values::config::{LogConfigError, Role};
+pub use crate::values::config::Role;
 pub use crate::values::conflict::ReplayConflict;
 #[doc(alias("poisoned", "fail-stop"))]
 pub use crate::values::error::Fenced;
 pub use crate::values::hold::RetentionHold;
 pub use crate::values::ids::Leader;
 pub use crate::values::outcome::append::{AppendError, Appended};
-pub use crate::values::outcome::close::{CloseError, CloseReport, WaitError};
-pub use crate::values::outcome::delete::DeleteError;
-pub use crate::values::outcome::epoch::{EpochError, LeadError, LeaderChangeError};
+pub use crate::values::outcome::close::CloseReport;
+pub use crate::values::outcome::election_error::ElectionError;
+pub use crate::values::outcome::log_error::LogError;
 pub use crate::values::outcome::open_error::{Evidence, OpenError, ValidAfter};
 pub use crate::values::outcome::open_report::{
     LostEnd, NoSpace, OutdatedVote, Scanned, StateFault, TornTail,
 };
-pub use crate::values::outcome::read::{Fetched, Isolation, ReadError};
-pub use crate::values::outcome::truncate::TruncateError;
-pub use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
+pub use crate::values::outcome::read::{Fetched, Isolation};
+pub use crate::values::outcome::vote::VoteOutcome;
 pub use crate::values::position::{EpochEnd, Validity};

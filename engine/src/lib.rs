@@ -77,7 +77,7 @@ pub mod bare_log;
 pub mod bootstrap;
 mod contents;
 pub mod control;
-mod error;
+mod conversions;
 mod files;
 pub mod format;
 #[cfg(fuzzing)]
@@ -106,7 +106,6 @@ mod values;
 // The alias of a type or a function is at its re-export. The search of rustdoc misses it in a private module.
 
 pub use contents::log::Ends;
-pub use error::EngineError;
 pub use metrics::{Metrics, latency::LatencyHistogram};
 pub use node::NodeConfig;
 pub use quorum::{Commit, Leadership, Member};
@@ -116,6 +115,7 @@ pub use values::config::Preallocation;
 #[doc(alias("hard state"))]
 pub use values::election::Election;
 pub use values::election::ReplicaKey;
+pub use values::engine_error::EngineError;
 pub use values::error::ErrorKind;
 #[doc(alias("term"))]
 pub use values::ids::Epoch;

@@ -1,6 +1,5 @@
 //! What a node needs: `use kraftlog::prelude::*`. The types of single records are in [`codecs::metadata`](kraftlog_codecs::metadata).
 
-pub use crate::error::EngineError;
 pub use crate::format::{FormatRequest, format};
 pub use crate::node::NodeConfig;
 pub use crate::quorum::{
@@ -8,6 +7,7 @@ pub use crate::quorum::{
     Leadership, Member, NewRecords, Refusal, Subscription, VoteRequest, Wanted,
 };
 pub use crate::values::election::{Election, ReplicaKey};
+pub use crate::values::engine_error::EngineError;
 pub use crate::values::error::ErrorKind;
 pub use crate::values::ids::{Epoch, NodeId, Offset};
 pub use kraftlog_codecs::metadata::MetadataRecord;

@@ -182,14 +182,14 @@ fn keys(mechanism: ScramMechanism, salted: &Secret) -> (Vec<u8>, Vec<u8>) {
 /// password.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{problem}")]
-pub struct ScramError {
+pub(crate) struct BadArgument {
     /// The number of the argument, from 1.
-    pub argument: usize,
+    pub(crate) argument: usize,
     /// The number of the component between the brackets, from 1. `None` if the error is about the complete
     /// argument.
-    pub component: Option<usize>,
+    pub(crate) component: Option<usize>,
     /// The problem.
-    pub problem: ScramProblem,
+    pub(crate) problem: ScramProblem,
 }
 
 /// The problem of an invalid `--add-scram` argument.
@@ -235,9 +235,9 @@ pub enum ScramProblem {
     Repeated { key: &'static str },
 }
 
-impl ScramError {
+impl BadArgument {
     /// Returns the place of the error, for a second line of a message.
-    pub fn place(&self) -> String {
+    pub(crate) fn place(&self) -> String {
         match self.component {
             Some(component) => format!("component {component} of --add-scram argument {}", self.argument),
             None => format!("--add-scram argument {}", self.argument),
@@ -250,10 +250,10 @@ impl ScramError {
 ///
 /// # Errors
 /// The first invalid argument.
-pub fn parse_scram_arguments<S: AsRef<str>>(
+pub(crate) fn parse_scram_arguments<S: AsRef<str>>(
     arguments: &[S],
     random: &mut dyn FnMut() -> u64,
-) -> Result<Vec<ScramCredential>, ScramError> {
+) -> Result<Vec<ScramCredential>, BadArgument> {
     arguments.iter().enumerate().map(|(i, text)| parse_one(i + 1, text.as_ref(), random)).collect()
 }
 
@@ -261,9 +261,9 @@ fn parse_one(
     argument: usize,
     text: &str,
     random: &mut dyn FnMut() -> u64,
-) -> Result<ScramCredential, ScramError> {
-    let outside = |problem| ScramError { argument, component: None, problem };
-    let inside = |(component, problem)| ScramError { argument, component: Some(component), problem };
+) -> Result<ScramCredential, BadArgument> {
+    let outside = |problem| BadArgument { argument, component: None, problem };
+    let inside = |(component, problem)| BadArgument { argument, component: Some(component), problem };
     let (mechanism, components) = split(text).map_err(outside)?;
     let values = Values::parse(components).map_err(inside)?;
     values.credential(mechanism, random).map_err(outside)
@@ -442,7 +442,7 @@ fn component(text: &str) -> Result<Split<'_>, ScramProblem> {
 mod tests {
     use super::*;
 
-    fn parse(argument: &str) -> Result<ScramCredential, ScramError> {
+    fn parse(argument: &str) -> Result<ScramCredential, BadArgument> {
         let mut seed = 7u64;
         let mut random = || {
             seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);

@@ -8,8 +8,8 @@ use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
 use std::collections::BTreeMap;
 use std::error::Error;
 use std::path::{Path, PathBuf};
-use kraftlog_core::bare_log::{DirError, Isolation, MetadataDir, OpenError, Role};
 use kraftlog_core::{Epoch, ErrorKind, LogConfig, MetadataLog, Offset, Preallocation};
+use kraftlog_core::bare_log::{OpenError, Isolation, MetadataDir, Role};
 
 const NODE: &str = "/node";
 /// NoOpRecord: frame version, type, version, no tagged fields.
@@ -74,7 +74,7 @@ async fn open(machine: &Machine, dir: &Dir) -> Result<MetadataLog, String> {
         if dir.choices.reserves() { Preallocation::Extend(4096) } else { Preallocation::None };
     let backend: BackendReport = machine.backend();
     let locked = MetadataDir::with_rt(Path::new(NODE), machine.rt(), backend).await;
-    let locked = locked.map_err(|error: DirError| text(&error))?;
+    let locked = locked.map_err(|error: OpenError| text(&error))?;
     match MetadataLog::open(locked, config).await {
         Ok((log, report)) => {
             // The report must be printable.

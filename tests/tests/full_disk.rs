@@ -12,11 +12,11 @@
 mod alone;
 mod support;
 
-use kraftlog::bare_log::{AppendError, CloseError, EpochError, Isolation, OpenError, QuorumWriteError};
+use kraftlog::bare_log::{AppendError, ElectionError, Isolation, LogError, OpenError};
 use kraftlog::codecs::quorum::{QuorumState, VersionData};
 use kraftlog::io::rt::block_on;
 use kraftlog::io::{IoError, IoErrorKind};
-use kraftlog::snapshot::SnapshotWriteError;
+use kraftlog::snapshot::SnapshotError;
 use kraftlog::{Epoch, ErrorKind, MetadataLog, SnapshotId};
 use std::error::Error;
 use std::path::PathBuf;
@@ -151,7 +151,7 @@ impl Filling {
             }
             Err(error) => {
                 let io = match &error {
-                    QuorumWriteError::Io(io) => Some(io),
+                    ElectionError::VoteNotWritten(io) => Some(io),
                     _ => None,
                 };
                 self.is_full(error.kind(), io, &error);
@@ -183,7 +183,7 @@ impl Filling {
             Err(error) if error.kind() == ErrorKind::Refused => true,
             Err(error) => {
                 let io = match &error {
-                    SnapshotWriteError::Io(io) => Some(io),
+                    SnapshotError::Io(io) => Some(io),
                     _ => None,
                 };
                 self.is_full(error.kind(), io, &error);
@@ -209,7 +209,7 @@ impl Filling {
         let next = Epoch(self.epoch.0 + 1);
         let error = block_on(log.initialize_leader_epoch(next)).expect_err("an epoch fits a full disk");
         let io = match &error {
-            EpochError::Io(io) => Some(io),
+            ElectionError::EpochNotWritten(io) => Some(io),
             _ => None,
         };
         self.is_full(error.kind(), io, &error);
@@ -262,7 +262,7 @@ fn fill_to_the_last_block(mounted: &Mounted, way: Way, segment_bytes_max: u64) {
         Ok(report) => println!("closed on a full disk: {report:?}"),
         Err(error) => {
             let io = match &error {
-                CloseError::Io(io) => Some(io),
+                LogError::NotTrimmed(io) => Some(io),
                 _ => None,
             };
             log_on.is_full(error.kind(), io, &error);

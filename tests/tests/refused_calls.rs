@@ -8,7 +8,7 @@
 
 use bytes::{Bytes, BytesMut};
 use kraftlog::bare_log::{AppendError, MetadataDir};
-use kraftlog::snapshot::SnapshotWriteError;
+use kraftlog::snapshot::SnapshotError;
 use kraftlog::{Epoch, LogConfig, MetadataLog, SnapshotId};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_io::rt::block_on;
@@ -128,7 +128,7 @@ fn a_disk_that_fails_before_the_sync_of_a_large_append_fences_the_log() {
 }
 
 /// Writes a snapshot of several pieces, with a log that is opened on this thread.
-fn write_snapshot() -> Result<(), SnapshotWriteError> {
+fn write_snapshot() -> Result<(), SnapshotError> {
     let (_dir, log) = open();
     append(&log, 4).unwrap();
     log.update_high_watermark(log.durable_end());
@@ -160,7 +160,7 @@ fn a_disk_that_fails_to_write_a_piece_of_a_snapshot_fences_the_log() {
         let flags = SeccompCondition::new(3, SeccompCmpArgLen::Dword, SeccompCmpOp::Ne, 0).unwrap();
         let rules = vec![SeccompRule::new(vec![flags]).unwrap()];
         let failed = while_refused_if(SYNC_FILE_RANGE, rules, errno, write_snapshot);
-        assert!(matches!(failed, Err(SnapshotWriteError::Fenced(_))), "{errno:?}: {failed:?}");
+        assert!(matches!(failed, Err(SnapshotError::Fenced(_))), "{errno:?}: {failed:?}");
     }
 }
 

@@ -5,13 +5,13 @@ use crate::base::output::say;
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaPropertiesError};
 use kraftlog_codecs::names::META_PROPERTIES;
 use kraftlog_core::node::NodeConfig;
-use kraftlog_core::settings::{FileFault, Mistake, Remark, Settings};
+use kraftlog_core::settings::{ConfigError, FileFault, Mistake, Remark, Settings};
 use std::path::{Path, PathBuf};
 
 /// Reads a properties file.
 pub(crate) fn read_settings(path: &Path) -> Result<Settings, Failure> {
-    Settings::read(path).map_err(|error| match error.fault {
-        FileFault::Syntax(_) => Failure::usage(error),
+    Settings::read(path).map_err(|error| match error {
+        ConfigError::File { fault: FileFault::Syntax(_), .. } => Failure::usage(error),
         _ => Failure::new(Exit::IO, "IoError", format!("could not open the configuration file {error}")),
     })
 }

@@ -9,8 +9,7 @@
 //!
 //! The caller's thread runs this module. It locks the contents to set one flag, and removals wait for their turn.
 
-use crate::error::EngineError;
-use crate::files::dir::{DirError, MetadataDir, check_path};
+use crate::files::dir::{MetadataDir, check_path};
 use crate::files::spare::release_spare;
 use crate::lane::shared::ops::{Lend, LogOp};
 use crate::log::handle::MetadataLog;
@@ -18,13 +17,14 @@ use crate::log::loan::Loan;
 use crate::recover::decide::decision::recorded_voters;
 use crate::sync::on_lane::on_lane;
 use crate::values::config::{LogConfig, Role};
+use crate::values::engine_error::EngineError;
 use crate::values::error::ErrorKind;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
-use crate::values::outcome::delete::DeleteError;
+use crate::values::outcome::log_error::LogError;
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::OpenReport;
 use crate::values::outcome::read::Isolation;
-use crate::values::snapshot::write_error::SnapshotWriteError;
+use crate::values::snapshot::error::SnapshotError;
 use kraftlog_codecs::batch::BatchHeader;
 use kraftlog_codecs::names::{BOOTSTRAP_CHECKPOINT, META_PROPERTIES, METADATA_PARTITION_DIR, QUORUM_STATE};
 use kraftlog_io::atomic::create_dir_all_durably;
@@ -64,7 +64,7 @@ impl MetadataLog {
 
         let dir = match MetadataDir::open(path, BackendChoice::Auto).await {
             // The lock file does not exist, so no log is open here.
-            Err(DirError::Lock(LockError::Io(cause))) if cause.kind() == IoErrorKind::NoSpace => {
+            Err(OpenError::Lock(LockError::Io(cause))) if cause.kind() == IoErrorKind::NoSpace => {
                 free_spare(&*rt, path).await?;
                 return open_with_spare(MetadataDir::open(path, BackendChoice::Auto).await?, config).await;
             }
@@ -87,14 +87,14 @@ impl MetadataLog {
     /// write your first one. Otherwise an empty snapshot takes the place of the records.
     ///
     /// # Errors
-    /// [`DeleteError::NotAlone`] for any other log. Those of [`read`](Self::read),
+    /// [`LogError::NotAlone`] for any other log. Those of [`read`](Self::read),
     /// [`create_snapshot`](Self::create_snapshot), and [`delete_before`](Self::delete_before).
     ///
     /// # Cancel safety
     /// The records may be removed anyway. If not, a replay without an offset may already skip them.
     pub async fn free_before(&self, offset: Offset) -> Result<Offset, EngineError> {
         if !self.shared().config.is_alone {
-            return Err(DeleteError::NotAlone.into());
+            return Err(LogError::NotAlone.into());
         }
 
         let offset = offset.min(self.durable_end());
@@ -134,9 +134,9 @@ impl MetadataLog {
             match written.await {
                 Ok(_)
                 | Err(
-                    SnapshotWriteError::AlreadyKnown { .. }
-                    | SnapshotWriteError::Outdated { .. }
-                    | SnapshotWriteError::WouldLoseState { .. },
+                    SnapshotError::AlreadyKnown { .. }
+                    | SnapshotError::Outdated { .. }
+                    | SnapshotError::WouldLoseState { .. },
                 ) => {}
                 Err(error) => return Err(error.into()),
             }
@@ -167,7 +167,7 @@ impl MetadataLog {
 }
 
 fn lacks_space_for_snapshot(error: &EngineError) -> bool {
-    matches!(error.downcast_ref(), Some(SnapshotWriteError::Io(cause)) if cause.kind() == IoErrorKind::NoSpace)
+    matches!(error.downcast_ref(), Some(SnapshotError::Io(cause)) if cause.kind() == IoErrorKind::NoSpace)
 }
 
 fn check_config(config: &LogConfig) -> Result<(), EngineError> {

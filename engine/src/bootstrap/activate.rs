@@ -4,29 +4,27 @@
 //! log ends inside the bootstrap transaction, the leader aborts that transaction and writes it again. Kafka
 //! 4.4.0 cannot start on such a log.
 
-use super::cluster_id::{ClusterIdError, same_cluster};
+use super::cluster_id::{ClusterIdFault, same_cluster};
 use super::error::BootstrapError;
-use super::find::{Bootstrap, BootstrapSource, Found, feature_level};
+use super::find::{BootstrapSource, Found, feature_level};
 use super::replayed::ReplayedState;
 use super::stream::Stream;
 use super::summary::{ELIGIBLE_LEADER_REPLICAS, Summary};
-use super::writes::{BootstrapTooLarge, Limits, Packer, abort_record, value};
+use super::writes::{Limits, Packer, abort_record, value};
 use crate::lane::shared::order::Order;
 use crate::log::append::AsLeader;
 use crate::log::handle::MetadataLog;
 use crate::log::ticket::Ticket;
 use crate::sync::blocking::block_on;
-use crate::values::error::ErrorKind;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::append::AppendError;
-use crate::values::outcome::read::{Isolation, ReadError};
+use crate::values::outcome::read::Isolation;
 use crate::values::target::target;
 use kraftlog_codecs::batch::Batches;
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::metadata::ConfigRecord;
 use kraftlog_codecs::uuid::Uuid;
 use std::collections::VecDeque;
-use std::fmt;
 
 /// `ConfigResource.Type.BROKER` in Kafka.
 const BROKER_RESOURCE: i8 = ConfigRecord::BROKER;
@@ -34,106 +32,6 @@ const BROKER_RESOURCE: i8 = ConfigRecord::BROKER;
 const READ_BYTES_MAX: usize = 64 << 10;
 /// A bootstrap waits for the disk while more bytes than this are not durable. It is what one sync takes by default.
 const PENDING_BYTES_MAX: usize = 8 << 20;
-
-/// The first writes of a new leader.
-#[derive(Clone, PartialEq, Eq)]
-pub struct Activation {
-    /// The batches to append, in order, each a list of encoded records. Empty if there is nothing to append.
-    pub writes: Vec<Vec<Vec<u8>>>,
-    /// The message that Kafka logs.
-    pub message: String,
-    /// True if the writes contain the bootstrap records.
-    pub bootstraps: bool,
-}
-
-/// Without the records, which may contain the keys of SCRAM users.
-impl fmt::Debug for Activation {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Activation")
-            .field("records", &self.writes.iter().map(Vec::len).sum::<usize>())
-            .field("message", &self.message)
-            .finish_non_exhaustive()
-    }
-}
-
-/// Why a leader cannot become active. There is nothing to append.
-///
-/// The function [`activate`] returns it, which only decides and does no I/O. [`MetadataLog::activate`] also reads and appends, and
-/// returns it inside an [`ActivateError`].
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum ActivationError {
-    /// This build does not know the metadata.version of the bootstrap records.
-    #[error(
-        "metadata.version {level} of the bootstrap records from '{source_name}' is not supported (supported: {lowest} \
-         to {highest}); use a newer build"
-    )]
-    UnsupportedMetadataVersion {
-        /// The feature level.
-        level: i16,
-        /// The source of the records.
-        source_name: String,
-        /// The lowest supported level.
-        lowest: i16,
-        /// The highest supported level.
-        highest: i16,
-    },
-    /// The log has an open transaction, but its metadata.version has no transactions.
-    #[error(
-        "Detected in-progress transaction at offset {offset}, but the metadata.version {version} does not support \
-         transactions. Cannot continue."
-    )]
-    TransactionWithoutSupport {
-        /// The offset at which the transaction began.
-        offset: Offset,
-        /// The metadata.version.
-        version: MetadataVersion,
-    },
-    /// The log ends inside a bootstrap transaction, but the metadata.version of the bootstrap records has
-    /// none.
-    #[error(
-        "Detected partial bootstrap records transaction at {offset}, but the metadata.version {version} does not \
-         support transactions. Cannot continue."
-    )]
-    PartialBootstrapWithoutSupport {
-        /// The offset at which the transaction began.
-        offset: Offset,
-        /// The metadata.version of the bootstrap records.
-        version: MetadataVersion,
-    },
-    /// The bootstrap records are too large.
-    #[error(transparent)]
-    TooLarge(#[from] BootstrapTooLarge),
-    /// The metadata.version needs the cluster id in the log, but it cannot be written.
-    #[error(transparent)]
-    ClusterId(#[from] ClusterIdError),
-    /// The cluster is not new, so the bootstrap records would give it a metadata.version that its nodes may not support.
-    #[error(
-        "the log has the state of a cluster, but no metadata.version, as before Kafka 3.3; run Kafka 3.9, and set one \
-         with `kafka-features.sh upgrade`"
-    )]
-    NoMetadataVersion,
-}
-
-/// Decides what a new leader must append first. `min_insync_replicas` is the configured default. It is
-/// written to the log of a new cluster that has eligible leader replicas.
-///
-/// # Errors
-/// [`ActivationError`]. The leader must resign.
-pub fn activate(
-    replayed: &ReplayedState,
-    bootstrap: &Bootstrap,
-    min_insync_replicas: i32,
-) -> Result<Activation, ActivationError> {
-    if replayed.metadata_version().is_some() {
-        return abort_open_transaction(replayed);
-    }
-
-    let Plan { packer, added, message } =
-        plan(replayed, bootstrap.source(), bootstrap.summary(), min_insync_replicas, Limits::KAFKA)?;
-    let writes = packer.pack_all(bootstrap.records().iter().chain(&added));
-    Ok(Activation { writes, message, bootstraps: true })
-}
 
 /// How the bootstrap records are written.
 struct Plan {
@@ -149,14 +47,14 @@ fn plan(
     summary: &Summary,
     min_insync_replicas: i32,
     limits: Limits,
-) -> Result<Plan, ActivationError> {
+) -> Result<Plan, BootstrapError> {
     if replayed.is_of_old_cluster() {
-        return Err(ActivationError::NoMetadataVersion);
+        return Err(BootstrapError::NoMetadataVersion);
     }
 
     let version = summary.metadata_version;
     if !version.is_supported() {
-        return Err(ActivationError::UnsupportedMetadataVersion {
+        return Err(BootstrapError::UnsupportedMetadataVersion {
             level: version.0,
             source_name: source.to_string(),
             lowest: MetadataVersion::MINIMUM.0,
@@ -167,11 +65,11 @@ fn plan(
     if let Some(offset) = open
         && !version.has_transactions()
     {
-        return Err(ActivationError::PartialBootstrapWithoutSupport { offset, version });
+        return Err(BootstrapError::PartialBootstrapWithoutSupport { offset, version });
     }
     match (summary.cluster_id.as_deref(), replayed.cluster_id_in_any_record()) {
         (None, _) if version.has_cluster_id_record() => {
-            return Err(ClusterIdError::Missing { version }.into());
+            return Err(ClusterIdFault::Missing { version }.into());
         }
         (Some(id), Some(in_log)) => same_cluster(id, in_log)?,
         _ => {}
@@ -211,19 +109,20 @@ fn bootstrap_message(source: &BootstrapSource, summary: &Summary, open: Option<O
     )
 }
 
-fn abort_open_transaction(replayed: &ReplayedState) -> Result<Activation, ActivationError> {
+/// The record that aborts the open transaction, if there is one, and the message that Kafka logs.
+fn abort_open_transaction(replayed: &ReplayedState) -> Result<(Option<Vec<u8>>, String), BootstrapError> {
     let begin = "Performing controller activation.";
     let Some(offset) = replayed.open_transaction() else {
-        return Ok(Activation { writes: Vec::new(), message: begin.to_owned(), bootstraps: false });
+        return Ok((None, begin.to_owned()));
     };
     if let Some(version) = replayed.version_in_force()
         && !version.has_transactions()
     {
-        return Err(ActivationError::TransactionWithoutSupport { offset, version });
+        return Err(BootstrapError::TransactionWithoutSupport { offset, version });
     }
     let message = format!("{begin} Aborting in-progress metadata transaction at offset {offset}.");
     tracing::warn!(target: target!(), "{message}");
-    Ok(Activation { writes: vec![vec![abort_record()]], message, bootstraps: false })
+    Ok((Some(abort_record()), message))
 }
 
 /// Returns the bootstrap records with those that the first leader adds: the default of `min.insync.replicas`, if the
@@ -260,53 +159,6 @@ pub struct Activated {
     pub bootstrapped: bool,
 }
 
-/// Why [`MetadataLog::activate`] failed. The leader must resign.
-///
-/// It covers all steps: read, decide, and append. [`ActivationError`] is only the refusal of the second one.
-#[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
-pub enum ActivateError {
-    /// The log has metadata records that are not in `replayed`, or another call has queued some. Nothing was appended, unless that call came
-    /// between two batches of a bootstrap. Then the next leader aborts the earlier batches and writes all again.
-    #[error(
-        "the records at offset {offset} were not replayed; replay the log up to its end before the activation"
-    )]
-    NotReplayed {
-        /// The offset of the first batch that is missing, or the log start offset if a snapshot has replaced it.
-        offset: Offset,
-    },
-    /// The log could not be read. Nothing was appended.
-    #[error(transparent)]
-    Read(#[from] ReadError),
-    /// The bootstrap records were not found. Nothing was appended, unless their file failed or changed after it was checked. Then the
-    /// next leader aborts the earlier batches and writes all again.
-    #[error(transparent)]
-    Bootstrap(#[from] BootstrapError),
-    /// The leader cannot become active. Nothing was appended.
-    #[error(transparent)]
-    Refused(#[from] ActivationError),
-    /// An append failed. Earlier batches may be durable; the next leader aborts them and writes all again.
-    #[error(transparent)]
-    Append(#[from] AppendError),
-}
-
-impl ActivateError {
-    /// Returns what the caller can do.
-    pub fn kind(&self) -> ErrorKind {
-        match self {
-            ActivateError::NotReplayed { .. } => ErrorKind::Invalid,
-            ActivateError::Read(error) => error.kind(),
-            ActivateError::Bootstrap(error) => error.kind(),
-            ActivateError::Refused(ActivationError::TooLarge(_)) => ErrorKind::Invalid,
-            ActivateError::Refused(ActivationError::UnsupportedMetadataVersion { .. }) => {
-                ErrorKind::Unsupported
-            }
-            ActivateError::Refused(_) => ErrorKind::Refused,
-            ActivateError::Append(error) => error.kind(),
-        }
-    }
-}
-
 impl MetadataLog {
     /// Makes this node the active controller: appends what a new leader of `epoch` must write first. In a new
     /// cluster, these are the bootstrap records, which this call finds in the metadata directory.
@@ -325,7 +177,7 @@ impl MetadataLog {
     /// belong to a cluster that does not exist. So it learns the id from the committed record, like all other nodes.
     ///
     /// # Errors
-    /// [`ActivateError`]. The leader must resign. A log that does not lead `epoch` is refused, also if there is nothing to append.
+    /// [`BootstrapError`]. The leader must resign. A log that does not lead `epoch` is refused, also if there is nothing to append.
     ///
     /// # Cancel safety
     /// Batches that are queued already become durable, and the others are never queued. The next leader
@@ -335,34 +187,33 @@ impl MetadataLog {
         epoch: Epoch,
         replayed: &ReplayedState,
         min_insync_replicas: i32,
-    ) -> Result<Activated, ActivateError> {
+    ) -> Result<Activated, BootstrapError> {
         let leader = self.as_leader(epoch);
         self.check_may_append(leader, |_| Ok::<_, AppendError>(()))?;
 
         // A log that has a metadata.version does not need the files, which may be damaged.
         if replayed.metadata_version().is_some() {
             let end = self.check_replayed(replayed.end()).await?;
-            let Activation { writes, message, .. } = abort_open_transaction(replayed)?;
+            let (abort, message) = abort_open_transaction(replayed)?;
 
-            let end_offset = match writes.as_slice() {
-                [] => self.check_may_append(leader, only_after(end)).map(|()| self.end_offset())?,
-                [abort] => {
-                    self.append_records_if(leader, abort, only_after(end)).await?.durable().await?.end()
+            let end_offset = match abort {
+                None => self.check_may_append(leader, only_after(end)).map(|()| self.end_offset())?,
+                Some(abort) => {
+                    self.append_records_if(leader, [abort], only_after(end)).await?.durable().await?.end()
                 }
-                _ => unreachable!("an abort is one batch, not {}", writes.len()),
             };
             return Ok(Activated { message, end_offset, bootstrapped: false });
         }
 
         // A snapshot without a metadata.version has replaced the first records.
         if self.start_offset() > Offset::ZERO && replayed.end() >= self.end_offset() {
-            return Err(ActivationError::NoMetadataVersion.into());
+            return Err(BootstrapError::NoMetadataVersion.into());
         }
 
         // The log has little more than the records of interrupted activations.
         let (replayed, end) = self.replay_before_bootstrap().await?;
         let mut found = Found::in_dir(&**self.rt(), self.path()).await?;
-        self.add_cluster_id(&mut found, &replayed).map_err(ActivationError::from)?;
+        self.add_cluster_id(&mut found, &replayed)?;
         self.check_known(&found.summary)?;
 
         let limits = Limits::of(&self.shared().config);
@@ -381,7 +232,7 @@ impl MetadataLog {
         leader: AsLeader,
         mut end: Offset,
         mut batches: Stream,
-    ) -> Result<Offset, ActivateError> {
+    ) -> Result<Offset, BootstrapError> {
         let mut pending: VecDeque<(Ticket, usize)> = VecDeque::new();
 
         let queued = loop {
@@ -413,19 +264,19 @@ impl MetadataLog {
 
     /// Refuses a log with metadata records at or after `offset`: if the loader has not seen them, it may miss an open
     /// transaction, to which the next appends would belong. Returns the end of what was checked.
-    async fn check_replayed(&self, mut offset: Offset) -> Result<Offset, ActivateError> {
+    async fn check_replayed(&self, mut offset: Offset) -> Result<Offset, BootstrapError> {
         // A snapshot has replaced records that the state lacks. They may have ended its transaction.
         let start = self.start_offset();
         if offset < start {
-            return Err(ActivateError::NotReplayed { offset: start });
+            return Err(BootstrapError::NotReplayed { offset: start });
         }
 
         while offset < self.end_offset() {
             let fetched = self.read(offset, Isolation::Uncommitted, READ_BYTES_MAX).await?;
             for (_, batch) in Batches::new(&fetched.bytes) {
-                let Ok(batch) = batch else { return Err(ActivateError::NotReplayed { offset }) };
+                let Ok(batch) = batch else { return Err(BootstrapError::NotReplayed { offset }) };
                 if !batch.header().is_control() && batch.header().next_offset() > offset.0 {
-                    return Err(ActivateError::NotReplayed { offset: Offset(batch.header().base_offset) });
+                    return Err(BootstrapError::NotReplayed { offset: Offset(batch.header().base_offset) });
                 }
             }
             if fetched.next <= offset {
@@ -446,7 +297,7 @@ impl MetadataLog {
     }
 
     /// Adds the cluster id to the bootstrap records, if they need it.
-    fn add_cluster_id(&self, found: &mut Found, replayed: &ReplayedState) -> Result<(), ClusterIdError> {
+    fn add_cluster_id(&self, found: &mut Found, replayed: &ReplayedState) -> Result<(), ClusterIdFault> {
         if !found.summary.metadata_version.has_cluster_id_record() {
             return Ok(());
         }
@@ -463,16 +314,16 @@ impl MetadataLog {
     ///
     /// This reads little: a log without a metadata.version has almost no records, and any other log has it in one
     /// of its first batches. Also returns the end of what was replayed.
-    async fn replay_before_bootstrap(&self) -> Result<(ReplayedState, Offset), ActivateError> {
+    async fn replay_before_bootstrap(&self) -> Result<(ReplayedState, Offset), BootstrapError> {
         let mut offset = self.start_offset();
         if offset > Offset::ZERO {
-            return Err(ActivateError::NotReplayed { offset });
+            return Err(BootstrapError::NotReplayed { offset });
         }
         let mut replayed = ReplayedState::new();
         while offset < self.end_offset() {
             let fetched = self.read(offset, Isolation::Uncommitted, READ_BYTES_MAX).await?;
             for (_, batch) in Batches::new(&fetched.bytes) {
-                let Ok(batch) = batch else { return Err(ActivateError::NotReplayed { offset }) };
+                let Ok(batch) = batch else { return Err(BootstrapError::NotReplayed { offset }) };
                 if batch.header().is_control() {
                     continue;
                 }
@@ -481,7 +332,7 @@ impl MetadataLog {
                 let is_valid =
                     batch.records().is_ok_and(|records| replayed.apply_batch(base, records).is_ok());
                 if !is_valid || replayed.metadata_version().is_some() {
-                    return Err(ActivateError::NotReplayed { offset: base });
+                    return Err(BootstrapError::NotReplayed { offset: base });
                 }
             }
             if fetched.next <= offset {
@@ -504,7 +355,7 @@ impl MetadataLog {
         epoch: Epoch,
         replayed: &ReplayedState,
         min_insync_replicas: i32,
-    ) -> Result<Activated, ActivateError> {
+    ) -> Result<Activated, BootstrapError> {
         let rt = std::sync::Arc::clone(self.rt());
         block_on(&*rt, self.activate(epoch, replayed, min_insync_replicas))
     }
@@ -512,13 +363,14 @@ impl MetadataLog {
 
 /// Allows an append only after the metadata records below `end`. Another call may have queued its records meanwhile, for example one that was dropped. A
 /// second Begin or Abort record would make the log unreadable.
-fn only_after(end: Offset) -> impl FnOnce(&Order) -> Result<(), ActivateError> {
-    move |order| order.check_ends_at(end).map_err(|_| ActivateError::NotReplayed { offset: end })
+fn only_after(end: Offset) -> impl FnOnce(&Order) -> Result<(), BootstrapError> {
+    move |order| order.check_ends_at(end).map_err(|_| BootstrapError::NotReplayed { offset: end })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::bootstrap::Bootstrap;
     use kraftlog_codecs::features::METADATA_VERSION;
     use kraftlog_codecs::metadata::{
         BeginTransactionRecord, EndTransactionRecord, FeatureLevelRecord, MetadataRecord, NoOpRecord,
@@ -537,22 +389,24 @@ mod tests {
         replayed
     }
 
-    fn kinds(activation: &Activation) -> Vec<Vec<&'static str>> {
-        let kind = |r: &Vec<u8>| MetadataRecord::decode(r).unwrap().record.type_name().unwrap();
-        activation.writes.iter().map(|batch| batch.iter().map(kind).collect()).collect()
+    /// The types of the records in each batch of a bootstrap, and the message.
+    fn bootstrap(replayed: &ReplayedState) -> (Vec<Vec<&'static str>>, String) {
+        let found = Bootstrap::default_records();
+        let Plan { packer, message, .. } =
+            plan(replayed, found.source(), found.summary(), 1, Limits::KAFKA).unwrap();
+
+        let kind = |record: &Vec<u8>| MetadataRecord::decode(record).unwrap().record.type_name().unwrap();
+        let batches = packer.pack_all(found.records());
+        (batches.iter().map(|batch| batch.iter().map(kind).collect()).collect(), message)
     }
 
     #[test]
     fn an_empty_log_gets_the_bootstrap_transaction_and_the_message_of_kafka() {
-        let bootstrap = Bootstrap::default_records();
         // A log that has only leader changes and no-ops counts as empty.
-        let activation = activate(&replay(&[NoOpRecord::default().into()]), &bootstrap, 1).unwrap();
+        let (kinds, message) = bootstrap(&replay(&[NoOpRecord::default().into()]));
+        assert_eq!(kinds, [["BEGIN_TRANSACTION_RECORD", "FEATURE_LEVEL_RECORD", "END_TRANSACTION_RECORD"]]);
         assert_eq!(
-            kinds(&activation),
-            [["BEGIN_TRANSACTION_RECORD", "FEATURE_LEVEL_RECORD", "END_TRANSACTION_RECORD"]]
-        );
-        assert_eq!(
-            activation.message,
+            message,
             "Performing controller activation. The metadata log appears to be empty. Appending 1 bootstrap \
              record(s) in metadata transaction at metadata.version 4.4-IV2 from bootstrap source 'the default \
              bootstrap'."
@@ -562,13 +416,12 @@ mod tests {
     #[test]
     fn an_incomplete_bootstrap_transaction_is_aborted_and_written_again() {
         let begin = || BeginTransactionRecord::default().into();
-        let bootstrap = Bootstrap::default_records();
         // The log ends after the Begin record, or after the metadata.version, from which Kafka never
         // recovers.
         for records in [vec![begin()], vec![begin(), version_record(33)]] {
-            let activation = activate(&replay(&records), &bootstrap, 1).unwrap();
+            let (kinds, message) = bootstrap(&replay(&records));
             assert_eq!(
-                kinds(&activation),
+                kinds,
                 [[
                     "ABORT_TRANSACTION_RECORD",
                     "BEGIN_TRANSACTION_RECORD",
@@ -576,32 +429,35 @@ mod tests {
                     "END_TRANSACTION_RECORD"
                 ]]
             );
-            assert!(activation.message.contains("at offset 3. Re-appending 1 bootstrap record(s)"));
+            assert!(message.contains("at offset 3. Re-appending 1 bootstrap record(s)"));
         }
     }
 
     #[test]
     fn a_log_with_a_metadata_version_gets_at_most_an_abort_record() {
-        let bootstrap = Bootstrap::default_records();
         let done = replay(&[
             BeginTransactionRecord::default().into(),
             version_record(33),
             EndTransactionRecord::default().into(),
         ]);
-        let activation = activate(&done, &bootstrap, 1).unwrap();
-        assert_eq!(activation.message, "Performing controller activation.");
-        assert!(activation.writes.is_empty() && !activation.bootstraps);
+        assert_eq!(
+            abort_open_transaction(&done).unwrap(),
+            (None, "Performing controller activation.".to_owned())
+        );
 
         let open = replay(&[version_record(33), BeginTransactionRecord::default().into()]);
-        let activation = activate(&open, &bootstrap, 1).unwrap();
-        assert_eq!(kinds(&activation), [["ABORT_TRANSACTION_RECORD"]]);
+        let (abort, message) = abort_open_transaction(&open).unwrap();
         assert_eq!(
-            activation.message,
+            MetadataRecord::decode(&abort.unwrap()).unwrap().record.type_name(),
+            Some("ABORT_TRANSACTION_RECORD")
+        );
+        assert_eq!(
+            message,
             "Performing controller activation. Aborting in-progress metadata transaction at offset 4."
         );
         let old = replay(&[version_record(10), BeginTransactionRecord::default().into()]);
         assert_eq!(
-            activate(&old, &bootstrap, 1).map_err(|e| e.to_string()),
+            abort_open_transaction(&old).map_err(|e| e.to_string()),
             Err("Detected in-progress transaction at offset 4, but the metadata.version 3.5-IV1 does not support \
                  transactions. Cannot continue."
                 .to_owned())

@@ -7,7 +7,7 @@ use kraftlog_codecs::metadata::{ClusterIdRecord, MetadataRecord};
 /// Why a leader cannot write the cluster id. There is nothing to append.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
-pub enum ClusterIdError {
+pub enum ClusterIdFault {
     /// The metadata.version needs the cluster id in the log, but it is not known.
     #[error("metadata.version {version} needs the cluster id in the log, but the id is not known")]
     Missing {
@@ -31,7 +31,7 @@ pub enum ClusterIdError {
 }
 
 /// Encodes the record.
-pub(super) fn cluster_id_record(id: &str) -> Result<Vec<u8>, ClusterIdError> {
+pub(super) fn cluster_id_record(id: &str) -> Result<Vec<u8>, ClusterIdFault> {
     let mut out = Vec::new();
     let record = ClusterIdRecord { cluster_id: id, ..ClusterIdRecord::default() };
     MetadataRecord::from(record).encode(0, &mut out)?;
@@ -39,9 +39,9 @@ pub(super) fn cluster_id_record(id: &str) -> Result<Vec<u8>, ClusterIdError> {
 }
 
 /// Refuses two different ids.
-pub(super) fn same_cluster(expected: &str, found: &str) -> Result<(), ClusterIdError> {
+pub(super) fn same_cluster(expected: &str, found: &str) -> Result<(), ClusterIdFault> {
     if expected == found {
         return Ok(());
     }
-    Err(ClusterIdError::Mismatch { expected: expected.to_owned(), found: found.to_owned() })
+    Err(ClusterIdFault::Mismatch { expected: expected.to_owned(), found: found.to_owned() })
 }

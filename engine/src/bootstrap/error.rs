@@ -1,6 +1,11 @@
-//! Why a file of bootstrap records cannot be used.
+//! Why the first records of a cluster were not found or not written.
 
+use super::cluster_id::ClusterIdFault;
+use super::writes::BootstrapTooLarge;
 use crate::values::error::{ErrorKind, io_kind};
+use crate::values::ids::Offset;
+use crate::values::outcome::append::AppendError;
+use crate::values::outcome::log_error::LogError;
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_io::IoError;
@@ -37,7 +42,8 @@ pub enum FileFault {
     Changed,
 }
 
-/// Why no bootstrap records were found. A log that has a metadata.version does not need them.
+/// Why no bootstrap records were found, or why a leader has not become active. Such a leader must resign. If it has appended a part of the
+/// bootstrap records, the next leader aborts that part, and writes all again.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum BootstrapError {
@@ -55,15 +61,118 @@ pub enum BootstrapError {
     /// The thread that reads the files panicked.
     #[error("the I/O thread panicked while it read the bootstrap records")]
     LaneGone,
+
+    // The first writes of a leader.
+    /// The log has metadata records that are not in `replayed`, or another call has queued some. Nothing was appended, unless that call came
+    /// between two batches of a bootstrap. Then the next leader aborts the earlier batches and writes all again.
+    #[error(
+        "the records at offset {offset} were not replayed; replay the log up to its end before the activation"
+    )]
+    NotReplayed {
+        /// The offset of the first batch that is missing, or the log start offset if a snapshot has replaced it.
+        offset: Offset,
+    },
+    /// The log could not be read. Nothing was appended.
+    #[error(transparent)]
+    Read(#[from] LogError),
+    /// An append failed. Earlier batches may be durable; the next leader aborts them and writes all again.
+    #[error(transparent)]
+    Append(#[from] AppendError),
+    /// This build does not know the metadata.version of the bootstrap records.
+    #[error(
+        "metadata.version {level} of the bootstrap records from '{source_name}' is not supported (supported: {lowest} \
+         to {highest}); use a newer build"
+    )]
+    UnsupportedMetadataVersion {
+        /// The feature level.
+        level: i16,
+        /// The source of the records.
+        source_name: String,
+        /// The lowest supported level.
+        lowest: i16,
+        /// The highest supported level.
+        highest: i16,
+    },
+    /// The log has an open transaction, but its metadata.version has no transactions.
+    #[error(
+        "Detected in-progress transaction at offset {offset}, but the metadata.version {version} does not support \
+         transactions. Cannot continue."
+    )]
+    TransactionWithoutSupport {
+        /// The offset at which the transaction began.
+        offset: Offset,
+        /// The metadata.version.
+        version: MetadataVersion,
+    },
+    /// The log ends inside a bootstrap transaction, but the metadata.version of the bootstrap records has
+    /// none.
+    #[error(
+        "Detected partial bootstrap records transaction at {offset}, but the metadata.version {version} does not \
+         support transactions. Cannot continue."
+    )]
+    PartialBootstrapWithoutSupport {
+        /// The offset at which the transaction began.
+        offset: Offset,
+        /// The metadata.version of the bootstrap records.
+        version: MetadataVersion,
+    },
+    /// The bootstrap records are too large.
+    #[error(transparent)]
+    TooLarge(#[from] BootstrapTooLarge),
+    /// The metadata.version needs the cluster id in the log, but it cannot be written.
+    #[error(transparent)]
+    ClusterId(#[from] ClusterIdFault),
+    /// The cluster is not new, so the bootstrap records would give it a metadata.version that its nodes may not support.
+    #[error(
+        "the log has the state of a cluster, but no metadata.version, as before Kafka 3.3; run Kafka 3.9, and set one \
+         with `kafka-features.sh upgrade`"
+    )]
+    NoMetadataVersion,
+
+    // An upgrade of the metadata.version. There is nothing to append.
+    /// The log has no metadata.version yet.
+    #[error("the log has no metadata.version; the first leader writes it with the bootstrap records")]
+    NotBootstrapped,
+    /// The new level is not above the current one.
+    #[error("metadata.version {to} is not above the current {from}")]
+    NotAnUpgrade {
+        /// The current level.
+        from: MetadataVersion,
+        /// The new level.
+        to: MetadataVersion,
+    },
+    /// This build cannot read the records of the new level.
+    #[error("metadata.version {to} is not supported; use a newer build")]
+    Unsupported {
+        /// The new level.
+        to: MetadataVersion,
+    },
+    /// The cluster id, which must be in the same batch, cannot be written.
+    #[error(transparent)]
+    UpgradeClusterId(ClusterIdFault),
 }
 
 impl BootstrapError {
-    /// Returns what the caller can do.
+    /// What the caller can do.
     pub fn kind(&self) -> ErrorKind {
+        use BootstrapError as E;
         match self {
-            BootstrapError::Invalid { .. } => ErrorKind::Corrupt,
-            BootstrapError::Io(cause) => io_kind(cause),
-            BootstrapError::LaneGone => ErrorKind::Fenced,
+            E::Invalid { .. } => ErrorKind::Corrupt,
+            E::Io(cause) => io_kind(cause),
+            E::LaneGone => ErrorKind::Fenced,
+            E::Read(cause) => cause.kind(),
+            E::Append(cause) => cause.kind(),
+            E::UnsupportedMetadataVersion { .. } => ErrorKind::Unsupported,
+            E::NotReplayed { .. }
+            | E::TooLarge(_)
+            | E::NotBootstrapped
+            | E::NotAnUpgrade { .. }
+            | E::Unsupported { .. }
+            | E::UpgradeClusterId(_) => ErrorKind::Invalid,
+            E::TransactionWithoutSupport { .. }
+            | E::PartialBootstrapWithoutSupport { .. }
+            | E::ClusterId(_)
+            | E::NoMetadataVersion => ErrorKind::Refused,
         }
     }
 }

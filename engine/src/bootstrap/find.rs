@@ -7,7 +7,7 @@
 //! | absent, or with control records only | present | the records of the legacy file, and a warning: Kafka 5.0 will not read it |
 //! | absent, or with control records only | absent | the default: only the latest metadata.version |
 
-use super::cluster_id::ClusterIdError;
+use super::cluster_id::ClusterIdFault;
 use super::error::BootstrapError;
 use super::file::{CheckedFile, FileKind};
 use super::summary::{Summary, Tally};
@@ -142,6 +142,7 @@ impl Bootstrap {
         Bootstrap { source: found.source, records, summary: found.summary, warning: found.warning }
     }
 
+    #[cfg(test)]
     pub(super) fn summary(&self) -> &Summary {
         &self.summary
     }
@@ -149,8 +150,8 @@ impl Bootstrap {
     /// Adds the ClusterIdRecord if the metadata.version needs one and the records do not have it.
     ///
     /// # Errors
-    /// [`ClusterIdError::Mismatch`] if they have another id.
-    pub fn with_cluster_id(mut self, id: &str) -> Result<Bootstrap, ClusterIdError> {
+    /// [`ClusterIdFault::Mismatch`] if they have another id.
+    pub fn with_cluster_id(mut self, id: &str) -> Result<Bootstrap, ClusterIdFault> {
         self.records.extend(self.summary.add_cluster_id(id)?);
         Ok(self)
     }

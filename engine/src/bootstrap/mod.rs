@@ -1,9 +1,8 @@
 //! The first records of a new cluster (KIP-1170), and how the first leader writes them to the log.
 //!
 //! [`Bootstrap::find`] reads them from the zero checkpoint or the legacy file that `format` has written.
-//! [`ReplayedState`] tracks what a controller has replayed from its log. [`activate()`] decides what a new
-//! leader must append first, and [`MetadataLog::activate`](crate::MetadataLog::activate) does all of this in
-//! one call.
+//! [`ReplayedState`] tracks what a controller has replayed from its log.
+//! [`MetadataLog::activate`](crate::MetadataLog::activate) appends what a new leader must write first.
 //!
 //! From the experimental [`MetadataVersion::WITH_CLUSTER_ID`](crate::codecs::features::MetadataVersion::WITH_CLUSTER_ID),
 //! the cluster id is in the log, too (KIP-1262). [`metadata_version_upgrade`] adds it to the log of an older cluster.
@@ -28,11 +27,11 @@ pub(crate) use activate::records_of_leader;
 pub(crate) use file::{FILE_BYTES_MAX, zero_checkpoint_has_voters};
 pub(crate) use kafka_split::{arrange_for_kafka, check_kafka_limits};
 
-pub use activate::{ActivateError, Activated, Activation, ActivationError, activate};
-pub use cluster_id::ClusterIdError;
+pub use activate::Activated;
+pub use cluster_id::ClusterIdFault;
 pub use error::{BootstrapError, FileFault};
 pub use find::{Bootstrap, BootstrapSource, BootstrapWarning};
 pub use kafka_split::KafkaLimit;
 pub use replayed::{HistoryError, ReplayedState};
-pub use upgrade::{UpgradeError, metadata_version_upgrade};
+pub use upgrade::metadata_version_upgrade;
 pub use writes::{BootstrapTooLarge, WRITE_RECORDS_MAX, bootstrap_writes};

@@ -1,6 +1,6 @@
 //! Checks bootstrap records one by one, and keeps what a leader must know before it appends the first one.
 
-use super::cluster_id::{ClusterIdError, cluster_id_record, same_cluster};
+use super::cluster_id::{ClusterIdFault, cluster_id_record, same_cluster};
 use super::error::FileFault;
 use super::writes::{Sizes, VersionRecord};
 use kraftlog_codecs::features::{METADATA_VERSION, MetadataVersion};
@@ -22,7 +22,7 @@ pub(super) struct Summary {
 
 impl Summary {
     /// Returns the ClusterIdRecord that the caller must add, if the metadata.version needs one and the records do not have it.
-    pub(super) fn add_cluster_id(&mut self, id: &str) -> Result<Option<Vec<u8>>, ClusterIdError> {
+    pub(super) fn add_cluster_id(&mut self, id: &str) -> Result<Option<Vec<u8>>, ClusterIdFault> {
         if let Some(found) = &self.cluster_id {
             return same_cluster(id, found).map(|()| None);
         }

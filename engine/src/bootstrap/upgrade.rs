@@ -1,36 +1,11 @@
 //! Raises the metadata.version of a running cluster.
 
-use super::cluster_id::{ClusterIdError, cluster_id_record, same_cluster};
+use super::cluster_id::{ClusterIdFault, cluster_id_record, same_cluster};
+use super::error::BootstrapError;
 use super::replayed::ReplayedState;
 use super::writes::value;
 use kraftlog_codecs::features::{METADATA_VERSION, MetadataVersion};
 use kraftlog_codecs::metadata::FeatureLevelRecord;
-
-/// Why the metadata.version cannot be raised. There is nothing to append.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum UpgradeError {
-    /// The log has no metadata.version yet.
-    #[error("the log has no metadata.version; the first leader writes it with the bootstrap records")]
-    NotBootstrapped,
-    /// The new level is not above the current one.
-    #[error("metadata.version {to} is not above the current {from}")]
-    NotAnUpgrade {
-        /// The current level.
-        from: MetadataVersion,
-        /// The new level.
-        to: MetadataVersion,
-    },
-    /// This build cannot read the records of the new level.
-    #[error("metadata.version {to} is not supported; use a newer build")]
-    Unsupported {
-        /// The new level.
-        to: MetadataVersion,
-    },
-    /// The cluster id, which must be in the same batch, cannot be written.
-    #[error(transparent)]
-    ClusterId(#[from] ClusterIdError),
-}
 
 /// Returns the records that raise the metadata.version to `to`. The leader must append them as one batch, for example with
 /// [`append_records`](crate::MetadataLog::append_records).
@@ -38,49 +13,30 @@ pub enum UpgradeError {
 /// `cluster_id` is the id of this node. From [`MetadataVersion::WITH_CLUSTER_ID`], the log must have it, so the first
 /// upgrade to such a level adds it.
 ///
-/// ```
-/// use kraftlog::bare_log::{MetadataLog, Ticket};
-/// use kraftlog::bootstrap::{ReplayedState, metadata_version_upgrade};
-/// use kraftlog::codecs::features::MetadataVersion;
-/// use kraftlog::node::Node;
-/// use kraftlog::Epoch;
-///
-/// fn upgrade(
-///     node: &Node,
-///     log: &MetadataLog,
-///     epoch: Epoch,
-///     state: &ReplayedState,
-/// ) -> Result<Ticket, Box<dyn std::error::Error>> {
-///     let id = node.cluster_id().get();
-///     let records = metadata_version_upgrade(state, MetadataVersion::WITH_CLUSTER_ID, id.as_deref())?;
-///     Ok(log.append_records(epoch, records)?)
-/// }
-/// ```
-///
 /// # Errors
-/// [`UpgradeError`].
+/// [`BootstrapError`].
 pub fn metadata_version_upgrade(
     replayed: &ReplayedState,
     to: MetadataVersion,
     cluster_id: Option<&str>,
-) -> Result<Vec<Vec<u8>>, UpgradeError> {
-    let from = replayed.metadata_version().ok_or(UpgradeError::NotBootstrapped)?;
+) -> Result<Vec<Vec<u8>>, BootstrapError> {
+    let from = replayed.metadata_version().ok_or(BootstrapError::NotBootstrapped)?;
     if to <= from {
-        return Err(UpgradeError::NotAnUpgrade { from, to });
+        return Err(BootstrapError::NotAnUpgrade { from, to });
     }
     if !to.is_supported() {
-        return Err(UpgradeError::Unsupported { to });
+        return Err(BootstrapError::Unsupported { to });
     }
     let version =
         FeatureLevelRecord { name: METADATA_VERSION, feature_level: to.0, ..FeatureLevelRecord::default() };
     let mut records = vec![value(version.into())];
     let in_log = replayed.cluster_id_in_any_record();
     if let (Some(id), Some(in_log)) = (cluster_id, in_log) {
-        same_cluster(id, in_log)?;
+        same_cluster(id, in_log).map_err(BootstrapError::UpgradeClusterId)?;
     }
     if to.has_cluster_id_record() && replayed.cluster_id().is_none() {
-        let id = cluster_id.or(in_log).ok_or(ClusterIdError::Missing { version: to })?;
-        records.push(cluster_id_record(id)?);
+        let id = cluster_id.or(in_log).ok_or(ClusterIdFault::Missing { version: to });
+        records.push(id.and_then(cluster_id_record).map_err(BootstrapError::UpgradeClusterId)?);
     }
     Ok(records)
 }
@@ -131,30 +87,34 @@ mod tests {
     #[test]
     fn an_upgrade_without_the_cluster_id_is_refused() {
         let state = replayed(&[vec![version(33)]]);
-        assert_eq!(
-            metadata_version_upgrade(&state, GATED, None),
-            Err(UpgradeError::ClusterId(ClusterIdError::Missing { version: GATED }))
+        let refused = metadata_version_upgrade(&state, GATED, None).unwrap_err();
+        assert!(
+            matches!(refused, BootstrapError::UpgradeClusterId(ClusterIdFault::Missing { version: GATED })),
+            "{refused}"
         );
         // Released levels do not need it.
         let state = replayed(&[vec![version(30)]]);
-        assert_eq!(metadata_version_upgrade(&state, MetadataVersion(33), None), Ok(vec![version(33)]));
+        assert_eq!(metadata_version_upgrade(&state, MetadataVersion(33), None).unwrap(), [version(33)]);
         let too_long = "x".repeat(40_000);
         let refused = metadata_version_upgrade(&state, GATED, Some(&too_long)).unwrap_err();
-        assert!(matches!(refused, UpgradeError::ClusterId(ClusterIdError::Invalid(_))), "{refused}");
+        assert!(matches!(refused, BootstrapError::UpgradeClusterId(ClusterIdFault::Invalid(_))), "{refused}");
     }
 
     #[test]
     fn only_a_higher_known_level_is_an_upgrade() {
         let state = replayed(&[vec![version(33)]]);
         for (to, error) in [
-            (30, UpgradeError::NotAnUpgrade { from: MetadataVersion(33), to: MetadataVersion(30) }),
-            (33, UpgradeError::NotAnUpgrade { from: MetadataVersion(33), to: MetadataVersion(33) }),
-            (35, UpgradeError::Unsupported { to: MetadataVersion(35) }),
+            (30, BootstrapError::NotAnUpgrade { from: MetadataVersion(33), to: MetadataVersion(30) }),
+            (33, BootstrapError::NotAnUpgrade { from: MetadataVersion(33), to: MetadataVersion(33) }),
+            (35, BootstrapError::Unsupported { to: MetadataVersion(35) }),
         ] {
-            assert_eq!(metadata_version_upgrade(&state, MetadataVersion(to), Some(ID)), Err(error));
+            assert_eq!(
+                metadata_version_upgrade(&state, MetadataVersion(to), Some(ID)).unwrap_err().to_string(),
+                error.to_string()
+            );
         }
         let empty = ReplayedState::new();
         let refused = metadata_version_upgrade(&empty, GATED, Some(ID));
-        assert_eq!(refused, Err(UpgradeError::NotBootstrapped));
+        assert!(matches!(refused, Err(BootstrapError::NotBootstrapped)));
     }
 }

@@ -9,7 +9,8 @@
 //! - offset -1 is the zero checkpoint, the only entry that was never in a log.
 
 use crate::values::ids::{NodeId, Offset, SnapshotId, VoterSet};
-use crate::values::outcome::control::{ControlError, KRAFT_VERSION_MAX, LeaderChangeRefusal};
+use crate::values::outcome::control::{ControlFault, KRAFT_VERSION_MAX};
+use crate::values::outcome::election_error::ElectionError;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::control::{
     ControlKey, ControlRecord, ControlType, KRaftVersion, LeaderChange, LeaderVoters, Voter,
@@ -76,13 +77,13 @@ impl ControlHistory {
     /// `id.end_offset - 1`, which is -1 for the zero checkpoint. Batches from `id.end_offset` on follow.
     ///
     /// # Errors
-    /// [`ControlError::UnsupportedKRaftVersion`]; the history is empty then.
+    /// [`ControlFault::UnsupportedKRaftVersion`]; the history is empty then.
     pub fn load_snapshot(
         &mut self,
         id: SnapshotId,
         kraft_version: Option<i16>,
         voters: Option<VoterSet>,
-    ) -> Result<(), ControlError> {
+    ) -> Result<(), ControlFault> {
         self.reset(id.end_offset);
         let offset = Offset(id.end_offset.0 - 1);
         if let Some(version) = kraft_version {
@@ -109,8 +110,8 @@ impl ControlHistory {
     /// can be read one after the other. Control types that this build does not know are skipped.
     ///
     /// # Errors
-    /// [`ControlError`]; the history is as it was before.
-    pub fn apply(&mut self, batch: &Batch<'_>) -> Result<bool, ControlError> {
+    /// [`ControlFault`]; the history is as it was before.
+    pub fn apply(&mut self, batch: &Batch<'_>) -> Result<bool, ControlFault> {
         let (base, next) = (Offset(batch.header().base_offset), Offset(batch.header().next_offset()));
         if next <= self.next {
             return Ok(false);
@@ -174,8 +175,8 @@ impl ControlHistory {
     /// configured static voters. Offset -1 asks for the set in the zero checkpoint.
     ///
     /// # Errors
-    /// [`ControlError::NotReadYet`] at or above the log end.
-    pub fn voters_at(&self, offset: Offset) -> Result<Option<&VoterSet>, ControlError> {
+    /// [`ControlFault::NotReadYet`] at or above the log end.
+    pub fn voters_at(&self, offset: Offset) -> Result<Option<&VoterSet>, ControlFault> {
         self.check_read(offset)?;
         Ok(self.voters.at_or_before(offset))
     }
@@ -188,8 +189,8 @@ impl ControlHistory {
     /// kraft.version in force after the record at `offset`; 0 if no record sets it.
     ///
     /// # Errors
-    /// [`ControlError::NotReadYet`] at or above the log end.
-    pub fn kraft_version_at(&self, offset: Offset) -> Result<i16, ControlError> {
+    /// [`ControlFault::NotReadYet`] at or above the log end.
+    pub fn kraft_version_at(&self, offset: Offset) -> Result<i16, ControlFault> {
         self.check_read(offset)?;
         Ok(self.kraft_version.at_or_before(offset).copied().unwrap_or(0))
     }
@@ -219,17 +220,17 @@ impl ControlHistory {
     /// version range have changed. At kraft.version 0 the batch has only LeaderChange.
     ///
     /// # Errors
-    /// [`LeaderChangeRefusal`]; nothing may be written then.
-    pub fn epoch_start(&self, leader: &Voter) -> Result<EpochStart, LeaderChangeRefusal> {
+    /// [`ElectionError`]; nothing may be written then.
+    pub fn epoch_start(&self, leader: &Voter) -> Result<EpochStart, ElectionError> {
         let kraft_version = self.last_kraft_version();
-        let no_voter_set = LeaderChangeRefusal::NoVoterSet { kraft_version };
+        let no_voter_set = ElectionError::NoVoterSet { kraft_version };
         let (offset, set) = self.last_voters().ok_or(no_voter_set.clone())?;
         // Of two entries with one id the last counts, as in Kafka.
         let known = set
             .voters
             .iter()
             .rfind(|voter| voter.id == leader.id)
-            .ok_or(LeaderChangeRefusal::NotAVoter { leader: NodeId(leader.id) })?;
+            .ok_or(ElectionError::NotAVoter { leader: NodeId(leader.id) })?;
         let voters = set.voters.iter().map(|voter| voter.id).collect();
         if kraft_version == 0 {
             return Ok(EpochStart { leader: leader.id, voters, rewrite: None });
@@ -238,7 +239,7 @@ impl ControlHistory {
         // At kraft.version 1 static voters do not count any more.
         let offset = offset.ok_or(no_voter_set)?;
         if known.directory_id != Uuid::ZERO && known.directory_id != leader.directory_id {
-            return Err(LeaderChangeRefusal::OtherDirectory {
+            return Err(ElectionError::OtherDirectory {
                 leader: NodeId(leader.id),
                 expected: known.directory_id,
                 found: leader.directory_id,
@@ -254,20 +255,20 @@ impl ControlHistory {
         Ok(EpochStart { leader: leader.id, voters, rewrite })
     }
 
-    fn check_read(&self, offset: Offset) -> Result<(), ControlError> {
+    fn check_read(&self, offset: Offset) -> Result<(), ControlFault> {
         if offset >= self.next {
-            return Err(ControlError::NotReadYet { offset, next: self.next });
+            return Err(ControlFault::NotReadYet { offset, next: self.next });
         }
         Ok(())
     }
 }
 
 /// Refuses a kraft.version that this build does not know.
-pub fn check_kraft_version(offset: Offset, found: i16) -> Result<(), ControlError> {
+pub fn check_kraft_version(offset: Offset, found: i16) -> Result<(), ControlFault> {
     if (0..=KRAFT_VERSION_MAX).contains(&found) {
         return Ok(());
     }
-    Err(ControlError::UnsupportedKRaftVersion { offset, found })
+    Err(ControlFault::UnsupportedKRaftVersion { offset, found })
 }
 
 /// What one control batch changes. The last record of each kind counts, as in Kafka. Each value has its distance
@@ -280,12 +281,12 @@ pub(crate) struct ControlChange {
 
 impl ControlChange {
     /// Reads the records of a batch. `None` if they change neither the voters nor kraft.version.
-    pub(crate) fn read(batch: &Batch<'_>) -> Result<Option<ControlChange>, ControlError> {
+    pub(crate) fn read(batch: &Batch<'_>) -> Result<Option<ControlChange>, ControlFault> {
         if !batch.header().is_control() {
             return Ok(None);
         }
         let (base, next) = (Offset(batch.header().base_offset), Offset(batch.header().next_offset()));
-        let undecodable = |offset, cause| ControlError::Undecodable { offset, cause };
+        let undecodable = |offset, cause| ControlFault::Undecodable { offset, cause };
         let mut change = ControlChange::default();
         for record in batch.records().map_err(|cause| undecodable(base, cause))? {
             let record = record.map_err(|cause| undecodable(base, cause))?;

@@ -48,7 +48,7 @@ fn data(base: i64, records: usize) -> Vec<u8> {
     bytes
 }
 
-fn apply(history: &mut ControlHistory, bytes: &[u8]) -> Result<bool, ControlError> {
+fn apply(history: &mut ControlHistory, bytes: &[u8]) -> Result<bool, ControlFault> {
     history.apply(&Batch::check(bytes).unwrap())
 }
 
@@ -76,7 +76,7 @@ fn voters_and_version_hold_from_their_offset_on() {
     assert_eq!(ids(history.voters_at(Offset(10)).unwrap()), [1, 2]);
     assert_eq!(history.kraft_version_at(Offset(0)), Ok(0));
     assert_eq!(history.kraft_version_at(Offset(1)), Ok(1));
-    let not_yet = ControlError::NotReadYet { offset: Offset(11), next: Offset(11) };
+    let not_yet = ControlFault::NotReadYet { offset: Offset(11), next: Offset(11) };
     assert_eq!(history.voters_at(Offset(11)), Err(not_yet.clone()));
     assert_eq!(history.kraft_version_at(Offset(11)), Err(not_yet));
 }
@@ -140,7 +140,7 @@ fn unknown_control_types_take_up_their_offset_and_nothing_else() {
 #[test]
 fn a_kraft_version_of_a_newer_build_is_refused_by_name() {
     let mut history = lived();
-    let newer = ControlError::UnsupportedKRaftVersion { offset: Offset(11), found: 2 };
+    let newer = ControlFault::UnsupportedKRaftVersion { offset: Offset(11), found: 2 };
     assert_eq!(apply(&mut history, &control(11, &[version(2)])), Err(newer));
     assert_eq!(history.next_offset(), Offset(11));
     assert_eq!(history.last_kraft_version(), 1);
@@ -183,13 +183,13 @@ fn at_kraft_version_0_a_leader_change_stands_alone() {
 #[test]
 fn nobody_leads_without_being_a_voter() {
     let mut history = lived();
-    assert_eq!(history.epoch_start(&voter(3)), Err(LeaderChangeRefusal::NotAVoter { leader: NodeId(3) }));
+    assert!(matches!(history.epoch_start(&voter(3)), Err(ElectionError::NotAVoter { leader: NodeId(3) })));
     let other_disk = Voter { directory_id: Uuid::from_halves(9, 9), ..voter(1) };
-    assert!(matches!(history.epoch_start(&other_disk), Err(LeaderChangeRefusal::OtherDirectory { .. })));
+    assert!(matches!(history.epoch_start(&other_disk), Err(ElectionError::OtherDirectory { .. })));
     // kraft.version 1 without any voter set is an error, static voters or not.
     history.load_snapshot(SnapshotId::ZERO, Some(1), None).unwrap();
-    assert_eq!(history.epoch_start(&voter(1)), Err(LeaderChangeRefusal::NoVoterSet { kraft_version: 1 }));
+    assert!(matches!(history.epoch_start(&voter(1)), Err(ElectionError::NoVoterSet { kraft_version: 1 })));
     let mut history = ControlHistory::new(Some(set(&[1])));
     history.load_snapshot(SnapshotId::ZERO, Some(1), None).unwrap();
-    assert_eq!(history.epoch_start(&voter(1)), Err(LeaderChangeRefusal::NoVoterSet { kraft_version: 1 }));
+    assert!(matches!(history.epoch_start(&voter(1)), Err(ElectionError::NoVoterSet { kraft_version: 1 })));
 }

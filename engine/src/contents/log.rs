@@ -369,7 +369,7 @@ impl Contents {
         id: SnapshotId,
         kraft_version: Option<i16>,
         voters: Option<VoterSet>,
-    ) -> Result<(), crate::values::outcome::control::ControlError> {
+    ) -> Result<(), crate::values::outcome::control::ControlFault> {
         let end = id.end_offset;
         assert!(
             end >= self.lowest_end(),

@@ -2,7 +2,7 @@
 
 use crate::contents::log::Contents;
 use crate::values::ids::{Offset, SnapshotId};
-use crate::values::outcome::delete::DeleteError;
+use crate::values::outcome::log_error::LogError;
 use crate::values::snapshot::head::SnapshotHead;
 
 /// What is not in the log any more, oldest first.
@@ -18,9 +18,9 @@ pub(crate) fn move_start(
     contents: &mut Contents,
     id: SnapshotId,
     is_fetched: impl Fn(&SnapshotId) -> bool,
-) -> Result<Removed, DeleteError> {
+) -> Result<Removed, LogError> {
     if contents.snapshots().len_of(id).is_none() {
-        return Err(DeleteError::Unknown { id });
+        return Err(LogError::UnknownSnapshot { id });
     }
     let (ends, start) = (contents.ends(), id.end_offset);
     if start < ends.start {
@@ -28,17 +28,17 @@ pub(crate) fn move_start(
     }
     let committed = ends.committed();
     if start > committed {
-        return Err(DeleteError::NotCommitted { id, committed });
+        return Err(LogError::NotCommitted { id, committed });
     }
     if let Some(epoch) = contents.epochs().at(start - 1)
         && epoch != id.epoch
     {
-        return Err(DeleteError::WrongEpoch { id, epoch });
+        return Err(LogError::ForeignSnapshot { id, epoch });
     }
     let mut snapshots: Vec<SnapshotId> = contents.snapshots().known().map(|(known, _)| known).collect();
     snapshots.retain(|known| age(*known) < age(id));
     if let Some(fetched) = snapshots.iter().find(|known| is_fetched(known)) {
-        return Err(DeleteError::Fetched { id: *fetched });
+        return Err(LogError::Fetched { id: *fetched });
     }
     snapshots.iter().for_each(|older| contents.remove_snapshot(*older));
     let segments = if start > ends.start || contents.has_segments_before_start() {

@@ -4,8 +4,8 @@
 //! leader of its epoch, and forgets the vote only when it has the leader.
 
 use crate::values::ids::{Epoch, Leader, NodeId, Offset};
-use crate::values::outcome::epoch::EpochError;
-use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
+use crate::values::outcome::election_error::ElectionError;
+use crate::values::outcome::vote::VoteOutcome;
 use crate::values::position::EpochEnd;
 use kraftlog_codecs::quorum::{QuorumState, VersionData, Vote};
 use kraftlog_codecs::uuid::Uuid;
@@ -156,13 +156,13 @@ impl RecordedVote {
     }
 
     /// Refuses to begin `epoch` before its leadership is recorded, unless the log belongs to no node.
-    pub(crate) fn check_leadership(&self, epoch: Epoch) -> Result<(), EpochError> {
+    pub(crate) fn check_leadership(&self, epoch: Epoch) -> Result<(), ElectionError> {
         match self.node {
             OwnId::Known(node) if self.leads() != Some(epoch) => {
-                Err(EpochError::NotRecorded { given: epoch, node })
+                Err(ElectionError::NotRecorded { given: epoch, node })
             }
             OwnId::Damaged if self.leader().is_none_or(|leader| leader.epoch != epoch) => {
-                Err(EpochError::NoNodeId { given: epoch })
+                Err(ElectionError::NoNodeId { given: epoch })
             }
             _ => Ok(()),
         }
@@ -259,7 +259,7 @@ impl RecordedVote {
         epoch: Epoch,
         change: &VoteChange,
         of_log: Epoch,
-    ) -> Result<(), QuorumWriteError> {
+    ) -> Result<(), ElectionError> {
         let stored = self.state.as_ref().filter(|state| state.leader_epoch >= epoch.0);
         let is_undecided =
             stored.is_none_or(|state| state.leader_epoch == epoch.0 && state.leader_id.is_none());
@@ -269,24 +269,24 @@ impl RecordedVote {
             VoteChange::State(_) if self.node == OwnId::None => Ok(()),
             _ if (Epoch::ZERO..of_log).contains(&epoch) => {
                 let stored = stored.map_or(of_log.0, |state| state.leader_epoch.max(of_log.0));
-                Err(QuorumWriteError::EpochGoesDown { given: epoch.0, stored })
+                Err(ElectionError::EpochGoesDown { given: epoch.0, stored })
             }
             VoteChange::Follow(leader) if is_undecided && self.led_before == Some(epoch) => {
-                Err(QuorumWriteError::OwnEpoch { epoch, given: *leader })
+                Err(ElectionError::OwnEpoch { epoch, given: *leader })
             }
             _ => Ok(()),
         }
     }
 
     /// A leader has counted its own vote, so it must not have given that to another node.
-    pub(crate) fn check_leader(&self, epoch: Epoch, change: &VoteChange) -> Result<(), QuorumWriteError> {
+    pub(crate) fn check_leader(&self, epoch: Epoch, change: &VoteChange) -> Result<(), ElectionError> {
         let Some(leader) = self.own_leadership(change) else { return Ok(()) };
         let undecided =
             self.state.as_ref().filter(|state| state.leader_epoch == epoch.0 && state.leader_id.is_none());
 
         match undecided.and_then(|state| state.voted) {
             Some(vote) if vote.id != leader.0 => {
-                Err(QuorumWriteError::VotedAlready { epoch: epoch.0, stored: vote.id, given: leader.0 })
+                Err(ElectionError::VotedAlready { epoch: epoch.0, stored: vote.id, given: leader.0 })
             }
             _ => Ok(()),
         }
@@ -302,11 +302,11 @@ impl RecordedVote {
     }
 
     /// Whether `given` may replace the recorded state.
-    pub(crate) fn check(&self, given: &QuorumState) -> Result<(), QuorumWriteError> {
+    pub(crate) fn check(&self, given: &QuorumState) -> Result<(), ElectionError> {
         let Some(stored) = &self.state else { return Ok(()) };
         let epoch = stored.leader_epoch;
         if given.leader_epoch < epoch {
-            return Err(QuorumWriteError::EpochGoesDown { given: given.leader_epoch, stored: epoch });
+            return Err(ElectionError::EpochGoesDown { given: given.leader_epoch, stored: epoch });
         }
         if given.leader_epoch > epoch {
             return Ok(());
@@ -316,18 +316,18 @@ impl RecordedVote {
         if let Some(leader) = stored.leader_id {
             let votes_anew = given.voted.is_some_and(|new| stored.voted.is_none_or(|old| is_other(old, new)));
             if given.leader_id != Some(leader) || votes_anew {
-                return Err(QuorumWriteError::LeaderKnown { epoch, stored: leader });
+                return Err(ElectionError::LeaderKnown { epoch, stored: leader });
             }
         }
         match (stored.voted, given.voted) {
             (Some(old), Some(new)) if is_other(old, new) => {
-                Err(QuorumWriteError::VotedAlready { epoch, stored: old.id, given: new.id })
+                Err(ElectionError::VotedAlready { epoch, stored: old.id, given: new.id })
             }
             // Once the leader is known, the vote is not needed any more.
             _ if given.leader_id.is_some() => Ok(()),
-            (Some(old), None) => Err(QuorumWriteError::VoteLeftOut { epoch, stored: old.id }),
+            (Some(old), None) => Err(ElectionError::VoteLeftOut { epoch, stored: old.id }),
             (Some(old), Some(_)) if old.directory_id != Uuid::ZERO && !has_directories(given) => {
-                Err(QuorumWriteError::DirectoryLeftOut { epoch, stored: old.id })
+                Err(ElectionError::DirectoryLeftOut { epoch, stored: old.id })
             }
             _ => Ok(()),
         }
@@ -363,7 +363,7 @@ mod tests {
             let vote = RecordedVote::new(Some(stored.clone()), OwnId::None);
             assert!(vote.check(stored).is_ok(), "the same state again");
             assert!(vote.check(&state(8, None, Some(9))).is_ok(), "a newer epoch");
-            assert!(matches!(vote.check(&state(6, None, None)), Err(QuorumWriteError::EpochGoesDown { .. })));
+            assert!(matches!(vote.check(&state(6, None, None)), Err(ElectionError::EpochGoesDown { .. })));
             for given in &all {
                 let keeps_leader = stored.leader_id.is_none() || stored.leader_id == given.leader_id;
                 let votes_twice =

@@ -8,62 +8,17 @@
 
 use crate::files::dir_lock::{Held, Lock, Use, adopt, lock};
 use crate::sync::{AtomicU64, Mutex, Ordering};
-use crate::values::error::{ErrorKind, io_kind};
 use crate::values::ids::Offset;
 use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::names;
 use kraftlog_io::task::{UnblockDrop, unblock};
 use kraftlog_io::{
-    BackendChoice, BackendError, BackendReport, DirId, DirLock, IoError, LocalExecutor, LockError, Op, Rt,
-    ThreadRt,
+    BackendChoice, BackendReport, DirId, DirLock, IoError, LocalExecutor, LockError, Op, Rt, ThreadRt,
 };
 use std::future::poll_fn;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::task::Poll;
-
-/// Why a directory could not be locked. Nothing was changed in it.
-///
-/// [`LogDirError`](crate::node::LogDirError), in contrast, says why one of the `log.dirs` of a node is not usable.
-#[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
-pub enum DirError {
-    /// A running node, another tool, or another handle in this process has it, or its lock file cannot be created.
-    #[error(transparent)]
-    Lock(#[from] LockError),
-    /// The path is that of the log in the directory.
-    #[error("{} belongs to the directory {}; open that one", path.display(), path.parent().unwrap_or(path).display())]
-    OfTheLog {
-        /// The path given.
-        path: PathBuf,
-    },
-    /// The requested back end is not available here, or not at the moment.
-    #[error(transparent)]
-    Backend(#[from] BackendError),
-}
-
-impl DirError {
-    /// What the caller can do.
-    pub fn kind(&self) -> ErrorKind {
-        match self {
-            DirError::Lock(error) => lock_kind(error),
-            DirError::OfTheLog { .. } => ErrorKind::Invalid,
-            DirError::Backend(error) => backend_kind(error),
-        }
-    }
-}
-
-pub(crate) fn lock_kind(error: &LockError) -> ErrorKind {
-    if let LockError::Io(cause) = error { io_kind(cause) } else { ErrorKind::Locked }
-}
-
-pub(crate) fn backend_kind(error: &BackendError) -> ErrorKind {
-    match error {
-        BackendError::Io(cause) => io_kind(cause),
-        _ if error.is_shortage() => ErrorKind::Retry,
-        _ => ErrorKind::Unsupported,
-    }
-}
 
 /// One locked directory: the metadata log and the vote in it share a lane and a fence.
 #[derive(Clone)]
@@ -112,13 +67,13 @@ impl MetadataDir {
     /// log opens, and can be cleaned.
     ///
     /// # Errors
-    /// [`DirError::Lock`] if a process, or a handle in this one, has the directory. On Linux, that includes an `fcntl` lock of the
-    /// program itself, which stays; use [`with_lock`](MetadataDir::with_lock) then. [`DirError::OfTheLog`] for `__cluster_metadata-0`.
-    /// [`DirError::Backend`] if this machine does not have the back end that `choice` requires.
+    /// [`OpenError::Lock`] if a process, or a handle in this one, has the directory. On Linux, that includes an `fcntl` lock of the
+    /// program itself, which stays; use [`with_lock`](MetadataDir::with_lock) then. [`OpenError::OfTheLog`] for `__cluster_metadata-0`.
+    /// [`OpenError::Backend`] if this machine does not have the back end that `choice` requires.
     ///
     /// # Cancel safety
     /// Dropping the future frees the lock.
-    pub async fn open(path: &Path, choice: BackendChoice) -> Result<MetadataDir, DirError> {
+    pub async fn open(path: &Path, choice: BackendChoice) -> Result<MetadataDir, OpenError> {
         MetadataDir::lock_and_choose(None, path, choice).await
     }
 
@@ -134,7 +89,7 @@ impl MetadataDir {
         executor: &LocalExecutor,
         path: &Path,
         choice: BackendChoice,
-    ) -> Result<MetadataDir, DirError> {
+    ) -> Result<MetadataDir, OpenError> {
         MetadataDir::lock_and_choose(Some(executor), path, choice).await
     }
 
@@ -142,7 +97,7 @@ impl MetadataDir {
         executor: Option<&LocalExecutor>,
         path: &Path,
         choice: BackendChoice,
-    ) -> Result<MetadataDir, DirError> {
+    ) -> Result<MetadataDir, OpenError> {
         let path = path.to_path_buf();
         let path = unblock(move || real_path(&path)).await?;
         check_path(&path)?;
@@ -157,7 +112,7 @@ impl MetadataDir {
     ///
     /// # Errors
     /// Those of [`open`](MetadataDir::open). The lock is dropped.
-    pub fn with_lock(lock: DirLock, choice: BackendChoice) -> Result<MetadataDir, DirError> {
+    pub fn with_lock(lock: DirLock, choice: BackendChoice) -> Result<MetadataDir, OpenError> {
         let path = real_path(lock.dir())?;
         check_path(&path)?;
         let id = DirId::of(&path).map_err(LockError::from)?;
@@ -170,12 +125,12 @@ impl MetadataDir {
     /// Opens a directory on the caller's runtime, for example a simulated one. Takes the lock.
     ///
     /// # Errors
-    /// [`DirError::Lock`], [`DirError::OfTheLog`].
+    /// [`OpenError::Lock`], [`OpenError::OfTheLog`].
     pub async fn with_rt(
         path: &Path,
         rt: Arc<dyn Rt>,
         backend: BackendReport,
-    ) -> Result<MetadataDir, DirError> {
+    ) -> Result<MetadataDir, OpenError> {
         check_path(path)?;
         let (held, lock) = lock(path, Some(&rt)).await?;
         Ok(MetadataDir::new(path, rt, backend, held, lock))
@@ -328,14 +283,14 @@ impl Drop for LogLease {
 }
 
 /// With this path, the log stays in its directory also if a link or the working directory changes later.
-pub(crate) fn real_path(path: &Path) -> Result<PathBuf, DirError> {
+pub(crate) fn real_path(path: &Path) -> Result<PathBuf, OpenError> {
     Ok(path.canonicalize().map_err(|cause| LockError::Io(IoError::new(Op::Lock, path, cause)))?)
 }
 
 /// In the directory of the log, an open would create another log.
-pub(crate) fn check_path(path: &Path) -> Result<(), DirError> {
+pub(crate) fn check_path(path: &Path) -> Result<(), OpenError> {
     match path.file_name().is_some_and(|name| name == names::METADATA_PARTITION_DIR) {
-        true => Err(DirError::OfTheLog { path: path.to_path_buf() }),
+        true => Err(OpenError::OfTheLog { path: path.to_path_buf() }),
         false => Ok(()),
     }
 }
@@ -345,7 +300,7 @@ pub(crate) async fn open_rt(
     executor: Option<&LocalExecutor>,
     dir: PathBuf,
     choice: BackendChoice,
-) -> Result<(Arc<dyn Rt>, BackendReport), DirError> {
+) -> Result<(Arc<dyn Rt>, BackendReport), OpenError> {
     let choice = BackendChoice::from_env_or(choice)?;
     Ok(match executor {
         Some(executor) => ThreadRt::open_on(executor, &dir, choice).await?,

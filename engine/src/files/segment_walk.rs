@@ -14,7 +14,8 @@ use crate::contents::segment::Floor;
 use crate::contents::state::LastBatch;
 use crate::values::config::ANSWER_BYTES_MAX;
 use crate::values::ids::{Epoch, Offset};
-use crate::values::outcome::read::{Fetched, ReadError, Wanted};
+use crate::values::outcome::log_error::LogError;
+use crate::values::outcome::read::{Fetched, Wanted};
 use bytes::{Buf, BytesMut};
 use kraftlog_codecs::batch::{Batch, BatchHeader, HEADER_BYTES};
 use kraftlog_codecs::error::DecodeError;
@@ -77,7 +78,7 @@ impl<'a> Walk<'a> {
     /// returned; the next read, which starts at the damage, returns the error.
     ///
     /// Empty if the first batch ends above the limit.
-    pub(crate) async fn collect(mut self) -> Result<Fetched, ReadError> {
+    pub(crate) async fn collect(mut self) -> Result<Fetched, LogError> {
         match self.run(Walk::collect_in_buffer).await {
             Ok(()) => Ok(self.into_answer()),
             // Also at the end of the segment: the next one has the rest.
@@ -107,14 +108,14 @@ impl<'a> Walk<'a> {
 
     /// The end of the last batch that ends at or below the wanted offset. `None` if the first batch ends above it. The
     /// batches after that end are not trusted, and may be damaged.
-    pub(crate) async fn end_before(mut self) -> Result<Option<NewEnd>, ReadError> {
+    pub(crate) async fn end_before(mut self) -> Result<Option<NewEnd>, LogError> {
         let mut end = None;
         self.run(|walk| walk.find_end_in_buffer(&mut end)).await?;
         Ok(end)
     }
 
     /// Repeats `step`, and reads what it needs, until it is done.
-    async fn run(&mut self, mut step: impl FnMut(&mut Self) -> Result<(), Stop>) -> Result<(), ReadError> {
+    async fn run(&mut self, mut step: impl FnMut(&mut Self) -> Result<(), Stop>) -> Result<(), LogError> {
         loop {
             match step(self) {
                 Ok(()) => return Ok(()),
@@ -230,7 +231,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Reads more of the current batch, of which `size` bytes are needed. False if the segment does not have them.
-    async fn fill(&mut self, size: usize) -> Result<bool, ReadError> {
+    async fn fill(&mut self, size: usize) -> Result<bool, LogError> {
         let Some(len) = self.prepare_read(size) else { return Ok(false) };
         let (position, before) = (self.buf_end(), self.buf.len());
 
@@ -267,16 +268,16 @@ impl<'a> Walk<'a> {
         self.buf_at + self.buf.len() as u64
     }
 
-    fn error(&self, stop: Stop) -> ReadError {
+    fn error(&self, stop: Stop) -> LogError {
         let (path, position) = (self.file.path().to_path_buf(), self.position());
         let cause = match stop {
             Stop::Needs(_) => DecodeError::Truncated,
             Stop::Damaged(cause) => cause,
             Stop::WrongEpoch { offset, found, expected } => {
-                return ReadError::WrongEpoch { path, position, offset, found, expected };
+                return LogError::WrongEpoch { path, position, offset, found, expected };
             }
         };
-        ReadError::CorruptBatch { path, position, offset: self.expected.unwrap_or(self.wanted.from), cause }
+        LogError::CorruptBatch { path, position, offset: self.expected.unwrap_or(self.wanted.from), cause }
     }
 }
 

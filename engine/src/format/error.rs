@@ -1,11 +1,11 @@
 //! Errors of a format.
 
-use super::voters::InitialControllersError;
+use super::voters::{BadEntry, VoterProblem};
 use crate::bootstrap::{BootstrapTooLarge, KafkaLimit};
-use crate::files::dir::{backend_kind, lock_kind};
-use crate::node::{ConfigError, IdentityError, LogDirError};
-use crate::scram::ScramError;
-use crate::values::error::{ErrorKind, io_kind};
+use crate::node::{IdentityError, LogDirError};
+use crate::scram::{BadArgument, ScramProblem};
+use crate::settings::ConfigError;
+use crate::values::error::{ErrorKind, backend_kind, io_kind, lock_kind};
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_io::lock::LockError;
 use kraftlog_io::{BackendError, IoError};
@@ -34,8 +34,8 @@ pub enum FormatError {
          controller.quorum.bootstrap.servers instead."
     )]
     StaticVotersWithDynamicFlag,
-    #[error(transparent)]
-    InitialControllers(#[from] InitialControllersError),
+    #[error("{problem}")]
+    InitialControllers { problem: VoterProblem, place: String },
     #[error("You can only use --standalone on a controller.")]
     StandaloneOnBroker,
     #[error("Invalid port {port} in dynamic voter string.")]
@@ -74,8 +74,13 @@ pub enum FormatError {
     KraftVersionTooHigh { level: i16 },
     #[error("SCRAM is only supported in metadata.version 3.5-IV2 or later.")]
     ScramTooEarly,
-    #[error(transparent)]
-    Scram(#[from] ScramError),
+    #[error("{problem}")]
+    Scram {
+        problem: ScramProblem,
+        /// The number of the argument, from 1.
+        argument: usize,
+        place: String,
+    },
     #[error("Invalid cluster.id \"{}\": {reason}", id.escape_debug())]
     InvalidClusterId { id: String, reason: &'static str },
     #[error("The total record(s) size of {size} exceeds the maximum allowed batch size of {limit}")]
@@ -131,6 +136,18 @@ pub enum FormatError {
     LaneGone,
 }
 
+impl From<BadEntry> for FormatError {
+    fn from(entry: BadEntry) -> FormatError {
+        FormatError::InitialControllers { place: entry.place(), problem: entry.problem }
+    }
+}
+
+impl From<BadArgument> for FormatError {
+    fn from(bad: BadArgument) -> FormatError {
+        FormatError::Scram { place: bad.place(), argument: bad.argument, problem: bad.problem }
+    }
+}
+
 impl FormatError {
     /// Returns what the caller can do.
     pub fn kind(&self) -> ErrorKind {
@@ -158,8 +175,8 @@ impl FormatError {
         use FormatError as E;
         match self {
             E::UnknownReleaseVersion { .. } => "UnknownReleaseVersion",
-            E::InitialControllers(_) | E::StandalonePort { .. } => "InvalidInitialControllers",
-            E::Scram(_) | E::ScramTooEarly => "InvalidScram",
+            E::InitialControllers { .. } | E::StandalonePort { .. } => "InvalidInitialControllers",
+            E::Scram { .. } | E::ScramTooEarly => "InvalidScram",
             E::InvalidClusterId { .. } => "InvalidClusterId",
             E::BatchTooLarge { .. }
             | E::BootstrapTooLarge(_)
@@ -187,8 +204,7 @@ impl FormatError {
             list.iter().map(|dir| dir.display().to_string()).collect::<Vec<_>>().join(", ")
         };
         match self {
-            E::InitialControllers(error) => vec![error.place()],
-            E::Scram(error) => vec![error.place()],
+            E::InitialControllers { place, .. } | E::Scram { place, .. } => vec![place.clone()],
             E::InvalidClusterId { .. } => {
                 vec!["use the id of the other nodes, or create one with random-uuid".to_owned()]
             }

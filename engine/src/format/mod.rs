@@ -51,15 +51,14 @@ mod request;
 mod voters;
 mod warning;
 
+pub use crate::scram::ScramProblem;
 pub use checkpoint::{CheckpointTimes, zero_checkpoint};
 pub use error::FormatError;
 pub use execute::{FormatEvent, FormatFailure};
 pub use levels::ReleaseVersion;
 pub use plan::{DirKind, FormatPlan, PlannedDir};
 pub use request::{FormatRequest, Layout, QuorumArgument};
-pub use voters::{
-    EntryPart, InitialController, InitialControllersError, VoterProblem, parse_initial_controllers,
-};
+pub use voters::{InitialController, VoterProblem};
 pub use warning::FormatWarning;
 
 use crate::sync::on_lane::on_lane;

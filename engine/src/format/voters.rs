@@ -25,8 +25,7 @@ pub struct InitialController {
 
 /// The invalid part of an entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[allow(missing_docs, reason = "the names describe the variants")]
-pub enum EntryPart {
+pub(crate) enum EntryPart {
     NodeId,
     Host,
     Port,
@@ -49,20 +48,20 @@ impl fmt::Display for EntryPart {
 /// An invalid list. `Display` is Kafka's message. [`place`](Self::place) returns the place of the error.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{problem}")]
-pub struct InitialControllersError {
+pub(crate) struct BadEntry {
     /// The number of the entry, from 1. 0 if the error is about the complete list.
-    pub entry: usize,
+    pub(crate) entry: usize,
     /// The text of the entry.
-    pub text: String,
+    pub(crate) text: String,
     /// The invalid part.
-    pub part: EntryPart,
+    pub(crate) part: EntryPart,
     /// The problem.
-    pub problem: VoterProblem,
+    pub(crate) problem: VoterProblem,
 }
 
-impl InitialControllersError {
+impl BadEntry {
     /// Returns the place in the list, and the form of an entry.
-    pub fn place(&self) -> String {
+    pub(crate) fn place(&self) -> String {
         const FORM: &str = "an entry is id@host:port:directory-id, with an IPv6 host in brackets";
         if self.entry == 0 {
             return FORM.to_owned();
@@ -119,16 +118,11 @@ pub enum VoterProblem {
 ///
 /// # Errors
 /// The first invalid entry.
-pub fn parse_initial_controllers(list: &str) -> Result<Vec<InitialController>, InitialControllersError> {
+pub(crate) fn parse_initial_controllers(list: &str) -> Result<Vec<InitialController>, BadEntry> {
     let mut controllers: Vec<InitialController> = Vec::new();
     let entries = list.split(',').map(str::trim).filter(|text| !text.is_empty());
     for (index, text) in entries.enumerate() {
-        let fail = |(part, problem)| InitialControllersError {
-            entry: index + 1,
-            text: text.to_owned(),
-            part,
-            problem,
-        };
+        let fail = |(part, problem)| BadEntry { entry: index + 1, text: text.to_owned(), part, problem };
         let controller = entry(text).map_err(fail)?;
         for other in &controllers {
             if other.id == controller.id {
@@ -146,7 +140,7 @@ pub fn parse_initial_controllers(list: &str) -> Result<Vec<InitialController>, I
         controllers.push(controller);
     }
     if controllers.is_empty() {
-        return Err(InitialControllersError {
+        return Err(BadEntry {
             entry: 0,
             text: String::new(),
             part: EntryPart::Form,
@@ -244,7 +238,7 @@ mod tests {
     const A: &str = "Y0_TxaqAQb2tTuW2MXphaA";
     const B: &str = "FNu1jmuxSF2vc8q95hCkCQ";
 
-    fn parse(list: &str) -> Result<Vec<InitialController>, InitialControllersError> {
+    fn parse(list: &str) -> Result<Vec<InitialController>, BadEntry> {
         parse_initial_controllers(&list.replace("$a", A).replace("$b", B))
     }
 
@@ -324,5 +318,17 @@ mod tests {
         assert_eq!(kafka_order(vec![3001, 3000, 3002], |&id| id), [3000, 3001, 3002]);
         // Three voters have eight buckets. 8 is in bucket 0, before 5.
         assert_eq!(kafka_order(vec![5, 8, 6], |&id| id), [8, 5, 6]);
+    }
+
+    #[test]
+    fn initial_controllers_keep_their_values_or_are_refused() {
+        let directory_id = Uuid::from_halves(7, 7);
+        let two_entries = format!("::1]:1:{},2@[::2", Uuid::from_halves(8, 8));
+
+        for (host, is_valid) in [("one", true), ("::1", true), (&two_entries, false)] {
+            let given =
+                vec![InitialController { id: NodeId(1), host: host.to_owned(), port: 9093, directory_id }];
+            assert_eq!(parse_initial_controllers(&list_of(&given)).ok(), is_valid.then_some(given));
+        }
     }
 }

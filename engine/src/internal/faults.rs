@@ -69,6 +69,6 @@ pub fn bootstrap_fault(error: BootstrapError) -> Result<FileFault, IoError> {
     match error {
         BootstrapError::Invalid { fault, .. } => Ok(fault),
         BootstrapError::Io(error) => Err(error),
-        BootstrapError::LaneGone => unreachable!("the file is read without a lane"),
+        other => unreachable!("the file is only read, without a lane: {other}"),
     }
 }

@@ -1,7 +1,7 @@
 //! Reads a snapshot as the loader does, on the caller's thread or on several.
 
 use crate::files::snapshot::in_order::{InOrder, Outline, on_threads};
-use crate::values::snapshot::fault::SnapshotError;
+use crate::values::snapshot::error::SnapshotError;
 use kraftlog_codecs::batch::{Batch, BatchHeader};
 use kraftlog_io::File;
 use kraftlog_io::rt::block_on;

@@ -1,10 +1,10 @@
 //! What the simulations need from calls that always use the real disk.
 
 use crate::alone::{create_dir, open_locked};
-use crate::error::EngineError;
 use crate::files::dir::MetadataDir;
 use crate::log::handle::MetadataLog;
 use crate::values::config::LogConfig;
+use crate::values::engine_error::EngineError;
 use crate::values::outcome::open_report::OpenReport;
 use kraftlog_io::{BackendReport, Rt};
 use std::path::Path;

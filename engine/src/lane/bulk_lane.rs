@@ -27,9 +27,8 @@ use crate::lane::shared::state::Shared;
 use crate::sync::oneshot::oneshot;
 use crate::values::error::{fences, reason};
 use crate::values::ids::{Leader, SnapshotId};
-use crate::values::snapshot::receive_error::SnapshotReceiveError;
+use crate::values::snapshot::error::SnapshotError;
 use crate::values::snapshot::transfer::StoredSnapshot;
-use crate::values::snapshot::write_error::SnapshotWriteError;
 use crate::values::target::target;
 use bytes::Bytes;
 use kraftlog_codecs::names;
@@ -56,7 +55,7 @@ struct Part {
     file: Arc<dyn File>,
     len: u64,
     dirty: usize,
-    failed: Option<SnapshotWriteError>,
+    failed: Option<SnapshotError>,
     /// The file was removed.
     removed: bool,
     /// From the creation of the file until its end.
@@ -109,15 +108,10 @@ impl BulkLane {
         }
     }
 
-    async fn create(
-        &mut self,
-        writer: WriterId,
-        id: SnapshotId,
-        span: Span,
-    ) -> Result<(), SnapshotWriteError> {
+    async fn create(&mut self, writer: WriterId, id: SnapshotId, span: Span) -> Result<(), SnapshotError> {
         self.check_fence()?;
         check_is_newer(&self.shared.snapshots, id)?;
-        self.disk.keep_dir(&self.shared.part_dir).await.map_err(SnapshotWriteError::Io)?;
+        self.disk.keep_dir(&self.shared.part_dir).await.map_err(SnapshotError::Io)?;
         self.space = 0;
         // Earlier commits do not say that the log is used now.
         let _ = self.shared.fastest_commit.take();
@@ -132,7 +126,7 @@ impl BulkLane {
         Ok(())
     }
 
-    async fn write(&mut self, writer: WriterId, mut bytes: Bytes) -> Result<(), SnapshotWriteError> {
+    async fn write(&mut self, writer: WriterId, mut bytes: Bytes) -> Result<(), SnapshotError> {
         while !bytes.is_empty() {
             self.check_fence()?;
             if let Some(failed) = &self.part(writer).failed {
@@ -144,7 +138,7 @@ impl BulkLane {
             if let Err(failed) = self.write_piece(writer, piece).await {
                 self.part(writer).failed = Some(failed.clone());
                 // Free the space on a full disk before the caller gets the error.
-                if !matches!(failed, SnapshotWriteError::Fenced(_)) {
+                if !matches!(failed, SnapshotError::Fenced(_)) {
                     self.remove_file(writer).await;
                 }
                 return Err(failed);
@@ -153,7 +147,7 @@ impl BulkLane {
         Ok(())
     }
 
-    async fn write_piece(&mut self, writer: WriterId, piece: Bytes) -> Result<(), SnapshotWriteError> {
+    async fn write_piece(&mut self, writer: WriterId, piece: Bytes) -> Result<(), SnapshotError> {
         let len = piece.len();
         assert!(len <= PIECE_BYTES_MAX, "a piece of {len} bytes");
         self.check_space(writer, len as u64).await?;
@@ -169,7 +163,7 @@ impl BulkLane {
     }
 
     /// Writes what is in the page cache to the disk, and leaves the disk to the log for a while.
-    async fn write_out(&mut self, writer: WriterId) -> Result<(), SnapshotWriteError> {
+    async fn write_out(&mut self, writer: WriterId) -> Result<(), SnapshotError> {
         self.yield_to_log().await;
         let rt = Arc::clone(&self.shared.rt);
         let part = self.part(writer);
@@ -188,7 +182,7 @@ impl BulkLane {
 
     /// Refuses to write bytes into the space that belongs to the log, except as much as the log can remove after this
     /// snapshot. Otherwise a full disk would stay full.
-    async fn check_space(&mut self, writer: WriterId, bytes: u64) -> Result<(), SnapshotWriteError> {
+    async fn check_space(&mut self, writer: WriterId, bytes: u64) -> Result<(), SnapshotError> {
         let reserved = self.shared.config.disk_free_bytes_min;
         // With an empty snapshot, a log that is alone makes room.
         let is_empty = self.shared.config.is_alone && self.part(writer).len + bytes <= EMPTY_SNAPSHOT_BYTES;
@@ -205,25 +199,25 @@ impl BulkLane {
             let reserved = if replaces_log { reserved.min(SMALL_FILES_BYTES) } else { reserved };
 
             let path = &self.shared.part_dir;
-            let free = self.disk.free_bytes(path).await.map_err(SnapshotWriteError::Io)?;
+            let free = self.disk.free_bytes(path).await.map_err(SnapshotError::Io)?;
             let given_back = covered.saturating_sub(len).min(free.saturating_sub(SMALL_FILES_BYTES));
             self.space = free.saturating_sub(reserved).max(given_back).min(SPACE_CHECKED_BYTES);
             if self.space < bytes {
-                return Err(SnapshotWriteError::NoSpace { path: path.clone(), free, reserved });
+                return Err(SnapshotError::NoSpace { path: path.clone(), free, reserved });
             }
         }
         self.space -= bytes;
         Ok(())
     }
 
-    async fn freeze(&mut self, writer: WriterId) -> Result<SnapshotSummary, SnapshotWriteError> {
+    async fn freeze(&mut self, writer: WriterId) -> Result<SnapshotSummary, SnapshotError> {
         let frozen = match self.prepare(writer, false).await {
             Ok(prepared) => self.publish(&prepared).await.map(|()| prepared.summary()),
             Err(error) => Err(error),
         };
         match &frozen {
             // After a failed sync, the next open finds out which name the file has.
-            Ok(_) | Err(SnapshotWriteError::Fenced(_)) => drop(self.parts.remove(&writer)),
+            Ok(_) | Err(SnapshotError::Fenced(_)) => drop(self.parts.remove(&writer)),
             Err(_) => self.discard(writer).await,
         }
         frozen
@@ -235,29 +229,25 @@ impl BulkLane {
         writer: WriterId,
         leader: Leader,
         hold: Option<Hold>,
-    ) -> Result<StoredSnapshot, SnapshotReceiveError> {
+    ) -> Result<StoredSnapshot, SnapshotError> {
         // What the log cannot read must not replace it.
         let check_records = self.shared.config.check_records;
         let stored = match self.prepare(writer, check_records).await {
             Ok(prepared) => install_received(&*self.disk, &self.shared, prepared, leader, hold).await,
-            Err(SnapshotWriteError::Damaged { id, fault }) => {
-                Err(SnapshotReceiveError::Damaged { id, leader, fault })
+            Err(SnapshotError::Damaged { id, fault }) => {
+                Err(SnapshotError::ReceivedDamaged { id, leader, fault })
             }
             Err(error) => Err(error.into()),
         };
         match &stored {
-            Err(error) if !error.is_fenced() => self.discard(writer).await,
+            Err(error) if !matches!(error, SnapshotError::Fenced(_)) => self.discard(writer).await,
             // After a failed sync, the next open finds out which name the file has.
             _ => drop(self.parts.remove(&writer)),
         }
         stored
     }
 
-    async fn prepare(
-        &mut self,
-        writer: WriterId,
-        check_records: bool,
-    ) -> Result<Prepared, SnapshotWriteError> {
+    async fn prepare(&mut self, writer: WriterId, check_records: bool) -> Result<Prepared, SnapshotError> {
         self.check_fence()?;
         let part = self.part(writer);
         if let Some(failed) = &part.failed {
@@ -266,15 +256,15 @@ impl BulkLane {
         let (id, file, len) = (part.id, Arc::clone(&part.file), part.len);
         part.span.record("bytes", len);
         let prepared = prepare(&*file, id, len, check_records).await.map_err(|cause| self.failed(cause))?;
-        prepared.map_err(|fault| SnapshotWriteError::Damaged { id, fault })
+        prepared.map_err(|fault| SnapshotError::Damaged { id, fault })
     }
 
-    async fn publish(&self, prepared: &Prepared) -> Result<(), SnapshotWriteError> {
+    async fn publish(&self, prepared: &Prepared) -> Result<(), SnapshotError> {
         let (shared, id) = (&self.shared, prepared.id());
         self.check_fence()?;
         // It may have been reported after the writer began.
         if let Some(cause) = shared.conflict.get() {
-            return Err(SnapshotWriteError::Conflict { id, cause: cause.clone() });
+            return Err(SnapshotError::Conflict { id, cause: cause.clone() });
         }
         check_is_newer(&shared.snapshots, id)?;
         self.check_keeps_state(prepared)?;
@@ -286,7 +276,7 @@ impl BulkLane {
     }
 
     /// In a log that is alone, an empty snapshot must not take the place of one with records, or of one that is still written.
-    fn check_keeps_state(&self, prepared: &Prepared) -> Result<(), SnapshotWriteError> {
+    fn check_keeps_state(&self, prepared: &Prepared) -> Result<(), SnapshotError> {
         if !self.shared.config.is_alone || prepared.summary().bytes > EMPTY_SNAPSHOT_BYTES {
             return Ok(());
         }
@@ -296,7 +286,7 @@ impl BulkLane {
         let unfinished = others.map(|part| part.id).max();
 
         let state = self.shared.own_snapshot().or(unfinished);
-        state.map_or(Ok(()), |state| Err(SnapshotWriteError::WouldLoseState { id, state }))
+        state.map_or(Ok(()), |state| Err(SnapshotError::WouldLoseState { id, state }))
     }
 
     async fn discard(&mut self, writer: WriterId) {
@@ -318,11 +308,11 @@ impl BulkLane {
         }
     }
 
-    fn failed(&self, cause: IoError) -> SnapshotWriteError {
-        if fences(&cause) { self.shared.fence(cause).into() } else { SnapshotWriteError::Io(cause) }
+    fn failed(&self, cause: IoError) -> SnapshotError {
+        if fences(&cause) { self.shared.fence(cause).into() } else { SnapshotError::Io(cause) }
     }
 
-    fn check_fence(&self) -> Result<(), SnapshotWriteError> {
+    fn check_fence(&self) -> Result<(), SnapshotError> {
         self.shared.fenced().map_or(Ok(()), |fenced| Err(fenced.clone().into()))
     }
 
@@ -362,10 +352,10 @@ async fn install_received(
     part: Prepared,
     leader: Leader,
     hold: Option<Hold>,
-) -> Result<StoredSnapshot, SnapshotReceiveError> {
+) -> Result<StoredSnapshot, SnapshotError> {
     let (id, bytes) = (part.id(), part.summary().bytes);
     let head = inspect(disk, part.path(), bytes).await?;
-    let head = head.map_err(|fault| SnapshotReceiveError::Damaged { id, leader, fault })?;
+    let head = head.map_err(|fault| SnapshotError::ReceivedDamaged { id, leader, fault })?;
     let (answer, installed) = oneshot();
     let snapshot = VerifiedSnapshot { id, bytes, head, received: Some((part, leader.epoch)) };
     shared.log_queue.push(LogOp::InstallSnapshot(InstallOp { snapshot, hold, answer }))?;

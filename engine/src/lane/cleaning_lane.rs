@@ -22,8 +22,8 @@ use crate::metrics::Metrics;
 use crate::sync::oneshot::oneshot;
 use crate::values::error::fences;
 use crate::values::ids::{Offset, SnapshotId};
-use crate::values::outcome::delete::DeleteError;
-use crate::values::snapshot::fault::SnapshotError;
+use crate::values::outcome::log_error::LogError;
+use crate::values::snapshot::error::SnapshotError;
 use crate::values::target::target;
 use kraftlog_io::disk::remove_if_exists;
 use kraftlog_io::{BoxFuture, Disk, IoError, IoErrorKind, OpenHow};
@@ -36,9 +36,9 @@ use std::task::Poll;
 use std::time::Duration;
 
 /// Starts the lane, unless it was started. A failure counts as a failed cleaning.
-pub(crate) fn start_cleaning(shared: &Arc<Shared>) -> Result<(), DeleteError> {
+pub(crate) fn start_cleaning(shared: &Arc<Shared>) -> Result<(), LogError> {
     let started = shared.cleaning.start(|| shared.spawn_lane("kraftlog-clean", run));
-    started.map_err(DeleteError::Io).inspect_err(|error| record(shared, &Err(error.clone())))
+    started.map_err(LogError::NotCleaned).inspect_err(|error| record(shared, &Err(error.clone())))
 }
 
 /// Starts the lane if there may be something to clean. To be called at open, and when the log has a new snapshot.
@@ -52,7 +52,7 @@ pub(crate) fn start_cleaning_if_needed(shared: &Arc<Shared>) {
 }
 
 /// Tells the operator how a cleaning has ended.
-fn record(shared: &Shared, cleaned: &Result<Offset, DeleteError>) {
+fn record(shared: &Shared, cleaned: &Result<Offset, LogError>) {
     shared.cleaning.ended(cleaned);
     Metrics::add(&shared.metrics.cleanings_failed, u64::from(cleaned.is_err()));
 }
@@ -124,24 +124,24 @@ impl CleaningLane {
         skip_all,
         fields(start, segments, snapshots)
     )]
-    async fn clean(&mut self, before: Option<SnapshotId>) -> Result<Offset, DeleteError> {
+    async fn clean(&mut self, before: Option<SnapshotId>) -> Result<Offset, LogError> {
         let cleaned = self.try_clean(before).await;
         // The other errors refuse a call, and say nothing about the next cleaning.
         if matches!(
             cleaned,
-            Ok(_) | Err(DeleteError::Snapshot(_) | DeleteError::Io(_) | DeleteError::Conflict(_))
+            Ok(_) | Err(LogError::UnusableSnapshot(_) | LogError::NotCleaned(_) | LogError::Conflict(_))
         ) {
             record(&self.shared, &cleaned);
         }
         cleaned
     }
 
-    async fn try_clean(&mut self, before: Option<SnapshotId>) -> Result<Offset, DeleteError> {
+    async fn try_clean(&mut self, before: Option<SnapshotId>) -> Result<Offset, LogError> {
         self.check_fence()?;
         if let Some(conflict) = self.shared.conflict.get() {
-            return Err(DeleteError::Conflict(conflict.clone()));
+            return Err(LogError::Conflict(conflict.clone()));
         }
-        self.disk.keep_dir(&self.shared.part_dir).await.map_err(DeleteError::Io)?;
+        self.disk.keep_dir(&self.shared.part_dir).await.map_err(LogError::NotCleaned)?;
         self.remove_left_files().await?;
         let id = match before {
             Some(id) => Some(id),
@@ -150,14 +150,14 @@ impl CleaningLane {
         if let Some(id) = id {
             self.verify(id).await?;
             if let Some(state) = self.shared.state_before(id) {
-                return Err(DeleteError::WouldLoseState { id, state });
+                return Err(LogError::WouldLoseState { id, state });
             }
 
             let (answer, moved) = oneshot();
             self.shared.log_queue.push(LogOp::MoveStart(MoveStartOp { id, answer }))?;
             self.left = match self.shared.answer(moved).await? {
                 // A follower has begun to fetch an older snapshot since `expired` looked.
-                Err(DeleteError::Fetched { .. }) if before.is_none() => Removed::default(),
+                Err(LogError::Fetched { .. }) if before.is_none() => Removed::default(),
                 moved => moved?,
             };
             self.remove_files().await?;
@@ -166,7 +166,7 @@ impl CleaningLane {
     }
 
     /// The snapshot before which everything can go: Kafka's rules for size and age.
-    async fn expired(&self) -> Result<Option<SnapshotId>, DeleteError> {
+    async fn expired(&self) -> Result<Option<SnapshotId>, LogError> {
         let shared = &self.shared;
         let now = shared.rt.monotonic();
         let mut snapshots = shared.snapshots.all();
@@ -218,13 +218,13 @@ impl CleaningLane {
     }
 
     /// `None` if the time of the snapshot is in the future. One of the two clocks is wrong then, so its age is unknown.
-    async fn is_too_old(&self, id: SnapshotId, len: u64) -> Result<Option<bool>, DeleteError> {
+    async fn is_too_old(&self, id: SnapshotId, len: u64) -> Result<Option<bool>, LogError> {
         let Some(retention_ms) = self.shared.config.retention_ms else { return Ok(Some(false)) };
         let path = checkpoint_path(&self.shared.part_dir, id);
         let head = match inspect(&*self.disk, &path, len).await {
             // Another program has removed it.
             Err(cause) if cause.kind() == IoErrorKind::NotFound => return Ok(Some(true)),
-            head => head.map_err(SnapshotError::Io)?,
+            head => head.map_err(unreadable)?,
         };
         // Nobody can use a damaged one.
         let timestamp = head.map_or(i64::MIN, |head| head.last_contained_log_timestamp);
@@ -234,14 +234,16 @@ impl CleaningLane {
 
     /// Checks that the snapshot can replace records: its file exists, every checksum is right, and it is durable. If this
     /// process has checked it before, only the length of the file is compared.
-    async fn verify(&self, id: SnapshotId) -> Result<(), DeleteError> {
+    async fn verify(&self, id: SnapshotId) -> Result<(), LogError> {
         let snapshots = &self.shared.snapshots;
         let Some(known) = snapshots.len_of(id) else {
-            return Err(snapshots.damage_of(id).map_or(DeleteError::Unknown { id }, DeleteError::Snapshot));
+            return Err(snapshots
+                .damage_of(id)
+                .map_or(LogError::UnknownSnapshot { id }, LogError::UnusableSnapshot));
         };
         let path = checkpoint_path(&self.shared.part_dir, id);
-        let Some(entry) = self.disk.stat(&path).await.map_err(SnapshotError::Io)? else {
-            return Err(snapshots.file_is_gone(id, &path).into());
+        let Some(entry) = self.disk.stat(&path).await.map_err(unreadable)? else {
+            return Err(LogError::UnusableSnapshot(snapshots.file_is_gone(id, &path)));
         };
         if snapshots.is_verified(id) && entry.len == known {
             return Ok(());
@@ -254,8 +256,8 @@ impl CleaningLane {
         // Closing the log must not wait until a large snapshot is read.
         let (mut read, mut closed) = (pin!(read), pin!(self.shared.contents.closed()));
         poll_fn(|context| match closed.as_mut().poll(context) {
-            Poll::Ready(_) => Poll::Ready(Err(self.shared.fenced_or(DeleteError::Closed))),
-            Poll::Pending => read.as_mut().poll(context).map_err(DeleteError::Snapshot),
+            Poll::Ready(_) => Poll::Ready(Err(self.shared.fenced_or(LogError::Closed))),
+            Poll::Pending => read.as_mut().poll(context).map_err(LogError::UnusableSnapshot),
         })
         .await?;
         // Another program may have written it a moment ago.
@@ -270,16 +272,16 @@ impl CleaningLane {
     }
 
     /// After a failed sync, nobody knows whether the snapshot or an earlier removal is durable.
-    fn check_fence(&self) -> Result<(), DeleteError> {
+    fn check_fence(&self) -> Result<(), LogError> {
         self.shared.fenced().map_or(Ok(()), |fenced| Err(fenced.clone().into()))
     }
 
-    fn failed(&self, cause: IoError) -> DeleteError {
-        if fences(&cause) { DeleteError::Fenced(self.shared.fence(cause)) } else { DeleteError::Io(cause) }
+    fn failed(&self, cause: IoError) -> LogError {
+        if fences(&cause) { LogError::Fenced(self.shared.fence(cause)) } else { LogError::NotCleaned(cause) }
     }
 
     /// Tries again to remove the files of an earlier cleaning, unless the snapshot that replaces them was lost since then.
-    async fn remove_left_files(&mut self) -> Result<(), DeleteError> {
+    async fn remove_left_files(&mut self) -> Result<(), LogError> {
         if self.left.segments.is_empty() && self.left.snapshots.is_empty() {
             return Ok(());
         }
@@ -292,7 +294,7 @@ impl CleaningLane {
     }
 
     /// Removes what is not in the log any more, durably.
-    async fn remove_files(&mut self) -> Result<(), DeleteError> {
+    async fn remove_files(&mut self) -> Result<(), LogError> {
         let (segments, snapshots) = (self.left.segments.len(), self.left.snapshots.len());
         if segments + snapshots == 0 {
             return Ok(());
@@ -308,7 +310,7 @@ impl CleaningLane {
         Ok(())
     }
 
-    async fn remove_left(&mut self) -> Result<(), DeleteError> {
+    async fn remove_left(&mut self) -> Result<(), LogError> {
         let (disk, part_dir) = (&*self.disk, &self.shared.part_dir);
         while let Some(base) = self.left.segments.first() {
             self.check_fence()?;
@@ -351,6 +353,10 @@ fn sums_from(sizes: impl DoubleEndedIterator<Item = u64>) -> Vec<u64> {
         .collect();
     sums.reverse();
     sums
+}
+
+fn unreadable(cause: IoError) -> LogError {
+    LogError::UnusableSnapshot(SnapshotError::Io(cause))
 }
 
 #[cfg(test)]

@@ -13,7 +13,8 @@ use crate::files::segment_walk::Walk;
 use crate::lane::read_ahead::ReadAhead;
 use crate::lane::shared::ops::ReadOp;
 use crate::lane::shared::state::Shared;
-use crate::values::outcome::read::{Fetched, ReadError, Wanted};
+use crate::values::outcome::log_error::LogError;
+use crate::values::outcome::read::{Fetched, Wanted};
 use kraftlog_codecs::names;
 use kraftlog_io::{Disk, IoErrorKind};
 use std::collections::VecDeque;
@@ -67,7 +68,7 @@ impl ReadLane {
     async fn answer(&self, op: ReadOp, is_alone: bool) -> Option<ReadOp> {
         let read = self.serve(op.wanted).await;
         if !is_alone
-            && matches!(&read, Err(ReadError::Io(cause)) if cause.kind() == IoErrorKind::TooManyOpenFiles)
+            && matches!(&read, Err(LogError::Io(cause)) if cause.kind() == IoErrorKind::TooManyOpenFiles)
         {
             return Some(op);
         }
@@ -84,7 +85,7 @@ impl ReadLane {
         None
     }
 
-    async fn serve(&self, wanted: Wanted) -> Result<Fetched, ReadError> {
+    async fn serve(&self, wanted: Wanted) -> Result<Fetched, LogError> {
         let mut wanted = wanted;
         loop {
             let (ends, end_in_files, placed) = self
@@ -96,7 +97,7 @@ impl ReadLane {
                 return Ok(Fetched::nothing(wanted.from));
             }
             let Some(placed) = placed else {
-                return Err(ReadError::OutOfRange { offset: wanted.from, start: ends.start, end: ends.end });
+                return Err(LogError::OutOfRange { offset: wanted.from, start: ends.start, end: ends.end });
             };
             if ends.generation != wanted.generation {
                 // The limit was that of another history. Only what is committed in this one is certain.
@@ -114,7 +115,7 @@ impl ReadLane {
         }
     }
 
-    async fn read(&self, wanted: Wanted, placed: &Placed) -> Result<Fetched, ReadError> {
+    async fn read(&self, wanted: Wanted, placed: &Placed) -> Result<Fetched, LogError> {
         if let Some(read) = self.ahead.take(wanted) {
             return Ok(read);
         }

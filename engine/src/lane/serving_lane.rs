@@ -12,7 +12,7 @@ use crate::files::read_groups::serve_all;
 use crate::lane::shared::snapshot_ops::ServeOp;
 use crate::lane::shared::snapshots::FileId;
 use crate::lane::shared::state::Shared;
-use crate::values::snapshot::fault::SnapshotError;
+use crate::values::snapshot::error::SnapshotError;
 use bytes::{Bytes, BytesMut};
 use kraftlog_io::{Disk, IoError, IoErrorKind, Op};
 use std::collections::VecDeque;

@@ -19,7 +19,8 @@ use crate::lane::shared::state::Shared;
 use crate::sync::channel::{Dropped, Receiver, Sender, channel};
 use crate::sync::ending::Ending;
 use crate::values::ids::SnapshotId;
-use crate::values::snapshot::fault::{SnapshotError, SnapshotFault};
+use crate::values::snapshot::error::SnapshotError;
+use crate::values::snapshot::fault::SnapshotFault;
 use crate::values::snapshot::head::{Quorums, SnapshotHead};
 use kraftlog_codecs::batch::Batch;
 use kraftlog_io::{Disk, OpenHow, Rt};
@@ -157,7 +158,7 @@ impl Stream {
             Some(Item::Batch(batch)) => return Ok(Some(batch)),
             Some(Item::End(summary)) => Ok(summary),
             Some(Item::Failed(error)) => Err(error),
-            None => Err(self.ending.reason().await.into()),
+            None => Err(SnapshotError::of_read(self.ending.reason().await)),
         };
         self.ended = Some(ended.clone());
         ended.map(|_| None)

@@ -1,11 +1,11 @@
 //! Why a loader has stopped, or has not written a snapshot.
 
 use crate::bootstrap::HistoryError;
-use crate::log::replay::ReplayError;
-use crate::node::LearnError;
+use crate::node::StartError;
 use crate::values::error::{ErrorKind, QueueClosed, io_kind};
 use crate::values::ids::SnapshotId;
-use crate::values::snapshot::write_error::SnapshotWriteError;
+use crate::values::outcome::log_error::LogError;
+use crate::values::snapshot::error::SnapshotError;
 use kraftlog_io::IoError;
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use std::sync::Arc;
 pub enum LoadError {
     /// The log or its snapshot could not be read.
     #[error(transparent)]
-    Replay(ReplayError),
+    Replay(LogError),
     /// A record does not fit the state before it. The log keeps its records: see
     /// [`report_conflict`](crate::MetadataLog::report_conflict).
     #[error("cannot build the state of the cluster from {}", snapshot.map_or("the log".to_owned(), |id| format!("snapshot {id}")))]
@@ -31,20 +31,20 @@ pub enum LoadError {
     History(#[from] HistoryError),
     /// The committed cluster id is not that of this node, or could not be stored.
     #[error(transparent)]
-    ClusterId(Arc<LearnError>),
+    ClusterId(Arc<StartError>),
     /// The image cannot be written as a snapshot.
     #[error(transparent)]
     Image(#[from] kraftlog_image::WriteError),
     /// The log has refused the snapshot, or could not write it.
     #[error(transparent)]
-    Snapshot(#[from] SnapshotWriteError),
+    Snapshot(#[from] SnapshotError),
     /// No thread could be started.
     #[error(transparent)]
     Io(#[from] IoError),
     /// The log is closed.
     #[error("the log is closed")]
     Closed,
-    /// The runtime has dropped the loader. A panic fences the log instead, and is a [`ReplayError::Fenced`].
+    /// The runtime has dropped the loader. A panic fences the log instead, and is a [`LogError::Fenced`].
     #[error("a thread of the loader ended unexpectedly; start a new loader")]
     LaneGone,
 }
@@ -64,14 +64,14 @@ impl LoadError {
     }
 }
 
-impl From<ReplayError> for LoadError {
-    fn from(error: ReplayError) -> LoadError {
-        if matches!(error, ReplayError::Closed) { LoadError::Closed } else { LoadError::Replay(error) }
+impl From<LogError> for LoadError {
+    fn from(error: LogError) -> LoadError {
+        if matches!(error, LogError::Closed) { LoadError::Closed } else { LoadError::Replay(error) }
     }
 }
 
 impl From<QueueClosed> for LoadError {
     fn from(closed: QueueClosed) -> LoadError {
-        ReplayError::from(closed).into()
+        LogError::from(closed).into()
     }
 }

@@ -9,10 +9,10 @@ use crate::contents::observed::Observed;
 use crate::files::snapshot::in_order::{InOrder, Outline};
 use crate::lane::shared::snapshots::FileId;
 use crate::lane::shared::state::Shared;
-use crate::log::replay::ReplayError;
 use crate::sync::oneshot::{Receiver, oneshot};
 use crate::values::ids::{Offset, SnapshotId};
-use crate::values::snapshot::fault::SnapshotError;
+use crate::values::outcome::log_error::LogError;
+use crate::values::snapshot::error::SnapshotError;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_image::{BatchPacker, PackedBatch, SnapshotLoader};
 use kraftlog_io::{Disk, File, IoErrorKind, OpenHow, Rt};
@@ -60,8 +60,10 @@ pub(super) async fn load(
         wanted: Arc::downgrade(&wanted),
     };
     let answer = job.spawn(async |job, disk| job.lead(disk).await)?;
-    let loaded = match shared.answer(answer).await? {
-        Err(SnapshotError::Closed) => return Err(shared.ending.reason().await.into()),
+    let loaded = match shared.answer(answer).await.map_err(SnapshotError::of_read)? {
+        Err(SnapshotError::ClosedDuringRead) => {
+            return Err(SnapshotError::of_read(shared.ending.reason().await));
+        }
         loaded => loaded,
     };
     loaded.map_err(|error| {
@@ -81,7 +83,7 @@ impl Job {
         lane: impl AsyncFnOnce(&Job, &dyn Disk) -> T + Send + 'static,
     ) -> Result<Receiver<T>, SnapshotError> {
         let (job, (answer, answered)) = (self.clone(), oneshot());
-        let shared = self.shared.upgrade().ok_or(SnapshotError::Closed)?;
+        let shared = self.shared.upgrade().ok_or(SnapshotError::ClosedDuringRead)?;
         shared.spawn_reader(async move |disk| answer.send(lane(&job, &*disk).await))?;
         Ok(answered)
     }
@@ -150,7 +152,7 @@ fn pack(packer: &mut BatchPacker, batch: &Batch<'_>) -> Packed {
     if batch.header().is_control() {
         return Ok(None);
     }
-    let bad = |cause| ReplayError::BadBatch { offset: Offset(batch.header().base_offset), cause };
+    let bad = |cause| LogError::BadBatch { offset: Offset(batch.header().base_offset), cause };
     let plain = batch.decompressed().map_err(bad)?;
     Ok(Some(packer.pack(&plain.as_deref().map_or(Ok(*batch), Batch::parse).map_err(bad)?)))
 }

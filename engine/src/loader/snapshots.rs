@@ -20,8 +20,8 @@ use crate::log::snapshot::write::{Frozen, SnapshotWriter};
 use crate::sync::oneshot::{Receiver, oneshot};
 use crate::values::error::reason;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
-use crate::values::outcome::read::ReadError;
-use crate::values::snapshot::write_error::SnapshotWriteError;
+use crate::values::outcome::log_error::LogError;
+use crate::values::snapshot::error::SnapshotError;
 use crate::values::target::target;
 use kraftlog_image::Image;
 use kraftlog_io::{Disk, Rt};
@@ -144,12 +144,12 @@ pub(super) fn id_of(image: &Image) -> SnapshotId {
 fn is_put_off(error: &LoadError) -> bool {
     let LoadError::Snapshot(error) = error else { return false };
     match error {
-        SnapshotWriteError::InsideTransaction { .. }
-        | SnapshotWriteError::AlreadyKnown { .. }
-        | SnapshotWriteError::Outdated { .. }
-        | SnapshotWriteError::BelowLogStart { .. }
-        | SnapshotWriteError::Closed => true,
-        SnapshotWriteError::Read { cause, .. } => matches!(**cause, ReadError::Closed),
+        SnapshotError::InsideTransaction { .. }
+        | SnapshotError::AlreadyKnown { .. }
+        | SnapshotError::Outdated { .. }
+        | SnapshotError::BelowLogStart { .. }
+        | SnapshotError::Closed => true,
+        SnapshotError::Read { cause, .. } => matches!(cause.downcast_ref(), Some(LogError::Closed)),
         _ => false,
     }
 }
@@ -159,7 +159,7 @@ fn is_end_of_newest(log: &MetadataLog, offset: Option<Offset>) -> bool {
     offset > Some(Offset::ZERO) && log.latest_snapshot().map(|id| id.end_offset) == offset
 }
 
-async fn create(log: &MetadataLog, image: &Image) -> Result<SnapshotWriter, SnapshotWriteError> {
+async fn create(log: &MetadataLog, image: &Image) -> Result<SnapshotWriter, SnapshotError> {
     let id = id_of(image);
     if log.lacks_snapshot() && image.provenance().is_batch_end {
         return log.create_lacking_snapshot(id, image.provenance().timestamp_ms).await;
@@ -169,7 +169,7 @@ async fn create(log: &MetadataLog, image: &Image) -> Result<SnapshotWriter, Snap
     if !image.provenance().is_batch_end
         || (!log.shared().config.check_records && matches!(log.is_begin_at(id.end_offset).await, Ok(true)))
     {
-        return Err(SnapshotWriteError::InsideTransaction { id, last_possible: None });
+        return Err(SnapshotError::InsideTransaction { id, last_possible: None });
     }
     log.create_snapshot(id).await
 }

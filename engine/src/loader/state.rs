@@ -3,8 +3,9 @@
 use super::error::LoadError;
 use crate::bootstrap::{HistoryError, ReplayedState};
 use crate::contents::marks::Mark;
-use crate::log::replay::{ReplayError, Replayed};
+use crate::log::replay::Replayed;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::outcome::log_error::LogError;
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_image::{Image, PackedBatch, Replayer, SnapshotLoader};
 use std::num::NonZeroUsize;
@@ -102,7 +103,7 @@ impl State {
             Replayed::Batch(batch) => {
                 assert_eq!(batch.snapshot(), None, "the batch belongs to the log");
                 let offset = Offset(batch.header().base_offset);
-                let batch = batch.plain().map_err(|cause| ReplayError::BadBatch { offset, cause })?;
+                let batch = batch.plain().map_err(|cause| LogError::BadBatch { offset, cause })?;
                 self.replayer.stage_batch(&batch).map_err(conflict)?;
             }
             Replayed::SnapshotEnd { id } => {

@@ -14,7 +14,7 @@ use crate::sync::blocking::block_on;
 use crate::sync::budget::Share;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::append::{AppendError, Appended};
-use crate::values::outcome::epoch::LeaderChangeError;
+use crate::values::outcome::election_error::ElectionError;
 
 /// A leader's call: its epoch, and the failures that were received when it began.
 #[derive(Clone, Copy)]
@@ -222,12 +222,12 @@ impl MetadataLog {
     }
 
     /// Appends the first batch of an epoch.
-    pub(crate) fn append_first(&self, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, LeaderChangeError> {
+    pub(crate) fn append_first(&self, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, ElectionError> {
         let mut batch = self.check_leader_batch(batch)?;
         let share = self.take_share(batch.bytes.len())?;
         self.queue_as_leader(share, self.as_leader(epoch), &mut batch, |order| match order.leading {
             Some(leading) if leading.start != order.next => {
-                Err(LeaderChangeError::NotFirst { epoch, start: leading.start, end: order.next })
+                Err(ElectionError::NotFirst { epoch, start: leading.start, end: order.next })
             }
             _ => Ok(()),
         })

@@ -4,18 +4,19 @@ use crate::lane::shared::ops::LogOp;
 use crate::log::handle::{Closing, MetadataLog};
 use crate::sync::blocking::block_on;
 use crate::sync::oneshot::oneshot;
-use crate::values::outcome::close::{CloseError, CloseReport, WaitError};
+use crate::values::outcome::close::CloseReport;
+use crate::values::outcome::log_error::LogError;
 use std::sync::Arc;
 
 impl MetadataLog {
     /// Waits until everything queued before is done: durable, or failed with its own error.
     ///
     /// # Errors
-    /// [`WaitError`].
+    /// [`LogError`].
     ///
     /// # Cancel safety
     /// Dropping the future changes nothing.
-    pub async fn flush(&self) -> Result<(), WaitError> {
+    pub async fn flush(&self) -> Result<(), LogError> {
         let (answer, flushed) = oneshot();
         self.shared().log_queue.push(LogOp::Flush { answer })?;
         Ok(self.shared().answer(flushed).await??)
@@ -28,12 +29,12 @@ impl MetadataLog {
     /// other processes, unless there are clones of its [`MetadataDir`](crate::bare_log::MetadataDir).
     ///
     /// # Errors
-    /// [`CloseError`]; everything acknowledged is durable, unless another process has changed the files. A disk that is too full for the small files is not
+    /// [`LogError`]; everything acknowledged is durable, unless another process has changed the files. A disk that is too full for the small files is not
     /// an error: the report says that the log is not clean.
     ///
     /// # Cancel safety
     /// Dropping the future loses only the report. The next open in this process waits for the end of the close.
-    pub async fn close(self) -> Result<CloseReport, CloseError> {
+    pub async fn close(self) -> Result<CloseReport, LogError> {
         let mut is_first = false;
         let closing = self.closing().get_or_init(|| {
             is_first = true;
@@ -41,7 +42,7 @@ impl MetadataLog {
         });
 
         let closed = self.end_of_close(closing).await;
-        if is_first || closing.is_err() { closed } else { Err(CloseError::Closed) }
+        if is_first || closing.is_err() { closed } else { Err(LogError::Closed) }
     }
 
     /// As [`close`](MetadataLog::close), but each call has the result of the first one. The lanes release `locks` at their end, also
@@ -49,7 +50,7 @@ impl MetadataLog {
     pub(crate) async fn close_and_release(
         &self,
         mut locks: Option<Arc<impl Send + Sync + 'static>>,
-    ) -> Result<CloseReport, CloseError> {
+    ) -> Result<CloseReport, LogError> {
         if locks.is_some()
             && let Some(lease) = self.shared().lease.upgrade()
         {
@@ -71,7 +72,7 @@ impl MetadataLog {
     ///
     /// # Panics
     /// Inside an async context, if the runtime can detect it.
-    pub fn close_blocking(self) -> Result<CloseReport, CloseError> {
+    pub fn close_blocking(self) -> Result<CloseReport, LogError> {
         let rt = Arc::clone(&self.shared().rt);
         block_on(&*rt, self.close())
     }
@@ -87,7 +88,7 @@ impl MetadataLog {
         self.shared().log_queue.push_last(LogOp::Close { answer }).map(|()| closed)
     }
 
-    async fn end_of_close(&self, closing: &Closing) -> Result<CloseReport, CloseError> {
+    async fn end_of_close(&self, closing: &Closing) -> Result<CloseReport, LogError> {
         let closed = match closing {
             Ok(answer) => self.shared().ending.explain(answer.get().await).await,
             Err(refused) => Err(refused.clone()),

@@ -3,7 +3,7 @@
 use crate::lane::shared::ops::LogOp;
 use crate::log::handle::MetadataLog;
 use crate::values::ids::Offset;
-use crate::values::outcome::close::WaitError;
+use crate::values::outcome::log_error::LogError;
 
 impl MetadataLog {
     /// Everything below is known to be committed, and is never truncated. Unlike the [high watermark](MetadataLog::high_watermark), this
@@ -17,11 +17,11 @@ impl MetadataLog {
     /// It is durable on return, unless the file could not be written, for example on a full disk. Then the log tries again at its usual time.
     ///
     /// # Errors
-    /// [`WaitError`].
+    /// [`LogError`].
     ///
     /// # Cancel safety
     /// It may be recorded anyway.
-    pub async fn record_committed(&self) -> Result<(), WaitError> {
+    pub async fn record_committed(&self) -> Result<(), LogError> {
         self.shared().log_queue.push(LogOp::RenewState)?;
         self.flush().await
     }

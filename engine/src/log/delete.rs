@@ -5,7 +5,7 @@ use crate::lane::shared::cleaning::CleanOp;
 use crate::log::handle::MetadataLog;
 use crate::sync::oneshot::oneshot;
 use crate::values::ids::{Offset, SnapshotId};
-use crate::values::outcome::delete::DeleteError;
+use crate::values::outcome::log_error::LogError;
 
 impl MetadataLog {
     /// Removes the records before the end of this snapshot, and all older snapshots. Returns the log start.
@@ -15,11 +15,11 @@ impl MetadataLog {
     /// have begun to read a removed snapshot can finish. On return, the removal is durable.
     ///
     /// # Errors
-    /// [`DeleteError`]. Unless it is [`DeleteError::Io`] or [`DeleteError::Fenced`], nothing was removed.
+    /// [`LogError`]. Unless it is [`LogError::NotCleaned`] or [`LogError::Fenced`], nothing was removed.
     ///
     /// # Cancel safety
     /// The records may be removed anyway.
-    pub async fn delete_before(&self, id: SnapshotId) -> Result<Offset, DeleteError> {
+    pub async fn delete_before(&self, id: SnapshotId) -> Result<Offset, LogError> {
         self.queue_cleaning(Some(id)).await
     }
 
@@ -37,11 +37,11 @@ impl MetadataLog {
     ///
     /// # Cancel safety
     /// As [`delete_before`](MetadataLog::delete_before).
-    pub async fn clean(&self) -> Result<Offset, DeleteError> {
+    pub async fn clean(&self) -> Result<Offset, LogError> {
         self.queue_cleaning(None).await
     }
 
-    async fn queue_cleaning(&self, before: Option<SnapshotId>) -> Result<Offset, DeleteError> {
+    async fn queue_cleaning(&self, before: Option<SnapshotId>) -> Result<Offset, LogError> {
         let cleaning = &self.shared().cleaning;
         start_cleaning(self.shared())?;
         let (answer, cleaned) = oneshot();

@@ -4,7 +4,8 @@ use crate::contents::vote::VoteChange;
 use crate::log::handle::MetadataLog;
 use crate::values::election::Election;
 use crate::values::ids::Epoch;
-use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
+use crate::values::outcome::election_error::ElectionError;
+use crate::values::outcome::vote::VoteOutcome;
 use crate::values::position::EpochEnd;
 use kraftlog_codecs::quorum::Vote;
 
@@ -50,7 +51,7 @@ impl MetadataLog {
     /// ```
     ///
     /// # Errors
-    /// [`QuorumWriteError`] if the file could not be written. Do not grant the vote then.
+    /// [`ElectionError`] if the file could not be written. Do not grant the vote then.
     ///
     /// # Cancel safety
     /// The vote may be recorded anyway. The same request can be repeated.
@@ -59,7 +60,7 @@ impl MetadataLog {
         epoch: Epoch,
         candidate: Vote,
         position: EpochEnd,
-    ) -> Result<VoteOutcome, QuorumWriteError> {
+    ) -> Result<VoteOutcome, ElectionError> {
         self.shared().check_open()?;
         if candidate.id < 0 || position.epoch == epoch || !position.is_possible_in(epoch) {
             return Ok(VoteOutcome::InvalidRequest);

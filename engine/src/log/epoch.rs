@@ -8,8 +8,7 @@ use crate::sync::blocking::block_on;
 use crate::sync::oneshot::oneshot;
 use crate::values::ids::{Epoch, NodeId, Voter};
 use crate::values::outcome::append::AppendError;
-use crate::values::outcome::epoch::{EpochError, LeadError, LeaderChangeError};
-use crate::values::outcome::vote::QuorumWriteError;
+use crate::values::outcome::election_error::ElectionError;
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::control::ControlRecord;
 
@@ -25,7 +24,7 @@ impl MetadataLog {
     /// has voted for another one in `epoch` cannot lead it.
     ///
     /// # Errors
-    /// [`LeadError`]. If only the append failed, [`append_leader_change`](MetadataLog::append_leader_change) repeats it.
+    /// [`ElectionError`]. If only the append failed, [`append_leader_change`](MetadataLog::append_leader_change) repeats it.
     ///
     /// # Cancel safety
     /// The leadership may be recorded, and the epoch begun, anyway.
@@ -34,11 +33,11 @@ impl MetadataLog {
         epoch: Epoch,
         leader: &Voter,
         granting: &[NodeId],
-    ) -> Result<Ticket, LeadError> {
-        self.shared().check_open().map_err(QuorumWriteError::from)?;
+    ) -> Result<Ticket, ElectionError> {
+        self.shared().check_open().map_err(ElectionError::from)?;
         let given = NodeId(leader.id);
         if let Some(own) = self.own_id_if_not(given) {
-            return Err(LeadError::OtherNode { given, own });
+            return Err(ElectionError::OtherNode { given, own });
         }
 
         // Also checked before anything is recorded: a node that may not lead must stay able to vote, and to follow the real leader.
@@ -46,12 +45,12 @@ impl MetadataLog {
         self.shared()
             .contents
             .with(|contents| contents.control().epoch_start(leader).map(drop))
-            .map_err(LeaderChangeError::from)?;
+            .map_err(ElectionError::from)?;
         self.change_vote(epoch, VoteChange::Lead(given)).await.map(drop)?;
 
         // The lane would refuse it, too. But until then, this log would refuse the older records that its new leader sends.
         if self.has_passed(epoch) {
-            return Err(EpochError::Ended { given: epoch }.into());
+            return Err(ElectionError::Ended { given: epoch }.into());
         }
         self.initialize_leader_epoch(epoch).await?;
         Ok(self.append_leader_change(epoch, leader, granting)?)
@@ -62,14 +61,14 @@ impl MetadataLog {
     }
 
     /// An epoch of the log has had its leader, also if `quorum-state` does not name it. If it does, the vote decides.
-    fn check_epoch_is_free(&self, epoch: Epoch) -> Result<(), EpochError> {
+    fn check_epoch_is_free(&self, epoch: Epoch) -> Result<(), ElectionError> {
         self.shared().log_queue.with(|order, _| {
             let has_leader =
                 order.recorded.is_some_and(|recorded| recorded.epoch == epoch && recorded.leader.is_some());
             if epoch > order.last_epoch || has_leader || order.has_passed(epoch) {
                 return Ok(());
             }
-            Err(EpochError::NotAbove { given: epoch, last: order.last_epoch })
+            Err(ElectionError::NotAbove { given: epoch, last: order.last_epoch })
         })
     }
 
@@ -85,7 +84,7 @@ impl MetadataLog {
         epoch: Epoch,
         leader: &Voter,
         granting: &[NodeId],
-    ) -> Result<Ticket, LeadError> {
+    ) -> Result<Ticket, ElectionError> {
         block_on(&*self.shared().rt, self.become_leader(epoch, leader, granting))
     }
 
@@ -109,18 +108,18 @@ impl MetadataLog {
     /// epoch is durable in `leader-epoch-checkpoint`.
     ///
     /// # Errors
-    /// [`EpochError::NotAbove`], [`EpochError::LedBefore`], and [`EpochError::HasLeader`] refuse the epoch for ever. If the log has a
+    /// [`ElectionError::NotAbove`], [`ElectionError::LedBefore`], and [`ElectionError::HasLeader`] refuse the epoch for ever. If the log has a
     /// [node id](crate::LogConfig::node_id), the leadership must be in `quorum-state` before
-    /// ([`EpochError::NotRecorded`]).
+    /// ([`ElectionError::NotRecorded`]).
     ///
     /// # Cancel safety
     /// The epoch may be begun anyway.
-    pub async fn initialize_leader_epoch(&self, epoch: Epoch) -> Result<(), EpochError> {
+    pub async fn initialize_leader_epoch(&self, epoch: Epoch) -> Result<(), ElectionError> {
         let (answer, begun) = oneshot();
         self.shared().log_queue.push_with(|order| {
             let (last, led) = (order.last_epoch, order.leading);
             if self.shared().config.is_alone && epoch.0 > last.0.saturating_add(1) {
-                return Err(EpochError::Skips { given: epoch });
+                return Err(ElectionError::Skips { given: epoch });
             }
             if epoch > last {
                 order.last_epoch = epoch;
@@ -138,17 +137,17 @@ impl MetadataLog {
     /// [`become_leader`](MetadataLog::become_leader) does this, too.
     ///
     /// # Errors
-    /// [`LeaderChangeError`]; the log is unchanged.
+    /// [`ElectionError`]; the log is unchanged.
     pub fn append_leader_change(
         &self,
         epoch: Epoch,
         leader: &Voter,
         granting: &[NodeId],
-    ) -> Result<Ticket, LeaderChangeError> {
+    ) -> Result<Ticket, ElectionError> {
         self.shared().check_open().map_err(AppendError::from)?;
         let given = NodeId(leader.id);
         if let Some(own) = self.own_id_if_not(given) {
-            return Err(LeaderChangeError::OtherNode { given, own });
+            return Err(ElectionError::OtherNode { given, own });
         }
 
         let start = self.shared().contents.with(|contents| contents.control().epoch_start(leader))?;
@@ -160,7 +159,7 @@ impl MetadataLog {
         &self,
         epoch: Epoch,
         records: impl IntoIterator<Item = ControlRecord<'a>>,
-    ) -> Result<Vec<u8>, LeaderChangeError> {
+    ) -> Result<Vec<u8>, ElectionError> {
         let mut batch = Vec::new();
         let mut builder = BatchBuilder::new(&mut batch, BatchOptions::control(0, epoch.0, self.now_ms()));
         for record in records {

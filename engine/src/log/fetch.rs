@@ -7,14 +7,12 @@ use crate::log::append_as_follower::{Answered, FollowerAppend};
 use crate::log::handle::MetadataLog;
 use crate::log::snapshot::receive::SnapshotReceiver;
 use crate::log::ticket::Ticket;
-use crate::values::error::ErrorKind;
 use crate::values::ids::{Leader, Offset, SnapshotId};
 use crate::values::outcome::append::AppendError;
-use crate::values::outcome::read::{Isolation, ReadError};
-use crate::values::outcome::truncate::TruncateError;
+use crate::values::outcome::log_error::LogError;
+use crate::values::outcome::read::Isolation;
 use crate::values::position::{EpochEnd, Validity};
-use crate::values::snapshot::receive_error::SnapshotReceiveError;
-use crate::values::snapshot::write_error::SnapshotWriteError;
+use crate::values::snapshot::error::SnapshotError;
 use bytes::Bytes;
 use kraftlog_codecs::secrets::Length;
 use std::fmt;
@@ -71,32 +69,6 @@ pub enum FetchOutcome {
     Snapshot(SnapshotReceiver),
 }
 
-/// Why a leader's answer was refused.
-#[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
-pub enum FetchError {
-    /// The records were not appended.
-    #[error(transparent)]
-    Append(#[from] AppendError),
-    /// The log was not truncated.
-    #[error(transparent)]
-    Truncate(#[from] TruncateError),
-    /// The snapshot cannot be stored.
-    #[error(transparent)]
-    Snapshot(#[from] SnapshotReceiveError),
-}
-
-impl FetchError {
-    /// What the caller can do.
-    pub fn kind(&self) -> ErrorKind {
-        match self {
-            FetchError::Append(error) => error.kind(),
-            FetchError::Truncate(error) => error.kind(),
-            FetchError::Snapshot(error) => error.kind(),
-        }
-    }
-}
-
 impl MetadataLog {
     /// Answers the fetch of a follower, whose log ends at `asked`: at most `bytes_max` bytes of records from there on, but at
     /// least one batch if there is one; or where the logs differ; or the snapshot that it has to fetch first.
@@ -111,12 +83,12 @@ impl MetadataLog {
     /// still leads the epoch of the request.
     ///
     /// # Errors
-    /// Those of [`read`](MetadataLog::read). [`ReadError::OutOfRange`] if the follower needs a snapshot and all are lost or
+    /// Those of [`read`](MetadataLog::read). [`LogError::OutOfRange`] if the follower needs a snapshot and all are lost or
     /// damaged. After that, and after a damaged batch, write a new snapshot. A `Loader` does so by itself.
     ///
     /// # Cancel safety
     /// Dropping the future changes nothing.
-    pub async fn answer_fetch(&self, asked: EpochEnd, bytes_max: usize) -> Result<FetchAnswer, ReadError> {
+    pub async fn answer_fetch(&self, asked: EpochEnd, bytes_max: usize) -> Result<FetchAnswer, LogError> {
         self.answer_fetch_with(asked, Isolation::Uncommitted, bytes_max).await
     }
 
@@ -125,7 +97,7 @@ impl MetadataLog {
         asked: EpochEnd,
         isolation: Isolation,
         bytes_max: usize,
-    ) -> Result<FetchAnswer, ReadError> {
+    ) -> Result<FetchAnswer, LogError> {
         match self.answer_from_log(asked, isolation, bytes_max).await {
             Err(error) if error.is_unreadable() => {
                 self.shared().snapshots.note_unreadable(asked.end_offset, &error);
@@ -142,7 +114,7 @@ impl MetadataLog {
         asked: EpochEnd,
         isolation: Isolation,
         bytes_max: usize,
-    ) -> Result<FetchAnswer, ReadError> {
+    ) -> Result<FetchAnswer, LogError> {
         let contents = &self.shared().contents;
         loop {
             self.shared().check_open()?;
@@ -183,7 +155,7 @@ impl MetadataLog {
     /// that would remove records is refused, so it does no harm to apply an answer late or twice.
     ///
     /// # Errors
-    /// [`FetchError`]; the log is unchanged, except that records that diverge from the snapshot may be truncated. An answer
+    /// [`LogError`]; the log is unchanged, except that records that diverge from the snapshot may be truncated. An answer
     /// of a leader that this node does not follow any more is refused, also one without records. So is each answer to a log that is
     /// closed or fenced.
     ///
@@ -194,7 +166,7 @@ impl MetadataLog {
         leader: Leader,
         asked: EpochEnd,
         answer: FetchAnswer,
-    ) -> Result<FetchOutcome, FetchError> {
+    ) -> Result<FetchOutcome, LogError> {
         self.check_writable()?;
         let position = asked;
         let asked = Some(Asked { leader: leader.epoch, position });
@@ -224,13 +196,12 @@ impl MetadataLog {
                 self.check_follows(leader)?;
                 match check_received(self.shared(), id, leader.epoch) {
                     // The leader has no newer epoch before the end of the snapshot, so these records diverge.
-                    Err(SnapshotReceiveError::Diverged { .. }) => {
+                    Err(SnapshotError::Diverged { .. }) => {
                         let end = EpochEnd { epoch: id.epoch, end_offset: id.end_offset };
                         self.truncate(TruncateTo::EndOf(end), asked).await?;
                     }
                     // The file of a known one may be gone; `store_snapshot` looks.
-                    Ok(Belongs::InLog)
-                    | Err(SnapshotReceiveError::Write(SnapshotWriteError::AlreadyKnown { .. })) => {
+                    Ok(Belongs::InLog) | Err(SnapshotError::AlreadyKnown { .. }) => {
                         // A log without a node id need not call `follow`. It would ask with its empty epoch again.
                         if id.end_offset > Offset::ZERO
                             && self.shared().contents.with(Contents::empty_epoch).is_some()
@@ -263,13 +234,13 @@ impl MetadataLog {
 }
 
 /// What a follower needs whose log ends at `asked`.
-pub(crate) fn validate_fetch(contents: &Contents, asked: EpochEnd) -> Result<Validity, ReadError> {
+pub(crate) fn validate_fetch(contents: &Contents, asked: EpochEnd) -> Result<Validity, LogError> {
     let (extent, offset) = (contents.extent(), asked.end_offset);
     match extent.latest_snapshot {
         Some(id) if offset == Offset::ZERO && id.end_offset > Offset::ZERO => Ok(Validity::Snapshot(id)),
         // The logs differ before the start of this one, so its records must not continue the other.
         None if extent.start > Offset::ZERO && asked.epoch < extent.epoch_before => {
-            Err(ReadError::OutOfRange {
+            Err(LogError::OutOfRange {
                 offset: offset.min(extent.start - 1),
                 start: extent.start,
                 end: extent.end,

@@ -10,8 +10,9 @@ use crate::sync::OnceLock;
 use crate::sync::oneshot::Receiver;
 use crate::values::error::QueueClosed;
 use crate::values::ids::{Epoch, Offset, SnapshotId, VoterSet};
-use crate::values::outcome::close::{CloseError, CloseReport, WaitError};
-use crate::values::outcome::control::ControlError;
+use crate::values::outcome::close::CloseReport;
+use crate::values::outcome::control::ControlFault;
+use crate::values::outcome::log_error::LogError;
 use crate::values::position::{EpochEnd, Validity};
 use kraftlog_io::Rt;
 use std::fmt;
@@ -215,7 +216,7 @@ struct Handle {
 }
 
 /// The answer to the first close, or why the lane has not accepted it.
-pub(super) type Closing = Result<Receiver<Result<CloseReport, CloseError>>, QueueClosed>;
+pub(super) type Closing = Result<Receiver<Result<CloseReport, LogError>>, QueueClosed>;
 
 /// Its drop closes the log.
 pub(super) struct KeepsOpen(pub(super) Arc<Shared>);
@@ -337,11 +338,11 @@ impl MetadataLog {
     /// caller. So a leader answers its client only if it still leads the epoch of the append.
     ///
     /// # Errors
-    /// [`WaitError`].
+    /// [`LogError`].
     ///
     /// # Cancel safety
     /// Dropping the future changes nothing.
-    pub async fn committed(&self, offset: Offset) -> Result<(), WaitError> {
+    pub async fn committed(&self, offset: Offset) -> Result<(), LogError> {
         self.shared().check_open()?;
         self.wait_unless_fenced(offset, |ends| ends.high_watermark >= offset).await
     }
@@ -400,8 +401,8 @@ impl MetadataLog {
     /// newest snapshot, older sets may be forgotten.
     ///
     /// # Errors
-    /// [`ControlError::NotReadYet`] at or above the log end; [`voters`](MetadataLog::voters) returns the newest set.
-    pub fn voters_at(&self, offset: Offset) -> Result<Option<VoterSet>, ControlError> {
+    /// [`ControlFault::NotReadYet`] at or above the log end; [`voters`](MetadataLog::voters) returns the newest set.
+    pub fn voters_at(&self, offset: Offset) -> Result<Option<VoterSet>, ControlFault> {
         self.shared().contents.with(|contents| Ok(contents.control().voters_at(offset)?.cloned()))
     }
 }

@@ -10,7 +10,8 @@ use crate::values::election::{ReplicaKey, distinct_voters};
 use crate::values::error::reason;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::outcome::append::AppendError;
-use crate::values::outcome::read::{Isolation, ReadError};
+use crate::values::outcome::log_error::LogError;
+use crate::values::outcome::read::Isolation;
 use crate::values::position::{EpochEnd, Validity};
 use crate::values::target::target;
 use bytes::Bytes;
@@ -184,7 +185,7 @@ impl MetadataLog {
         replica: ReplicaKey,
         asked: EpochEnd,
         bytes_max: usize,
-    ) -> Result<FetchAnswer, ReadError> {
+    ) -> Result<FetchAnswer, LogError> {
         if self.has_voter(replica) {
             let answer = self.answer_fetch(asked, bytes_max).await?;
             // Its removal may have been appended meanwhile.

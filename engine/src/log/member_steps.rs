@@ -7,8 +7,8 @@ use crate::sync::oneshot::oneshot;
 use crate::values::config::LogConfig;
 use crate::values::election::Election;
 use crate::values::ids::{Leader, Offset};
-use crate::values::outcome::close::WaitError;
-use crate::values::outcome::vote::QuorumWriteError;
+use crate::values::outcome::election_error::ElectionError;
+use crate::values::outcome::log_error::LogError;
 use crate::values::position::EpochEnd;
 
 /// What a fetch tells the leader.
@@ -25,10 +25,10 @@ impl MetadataLog {
         &self.shared().config
     }
 
-    pub(crate) async fn election_changed(&self, seen: Election) -> Result<Election, WaitError> {
+    pub(crate) async fn election_changed(&self, seen: Election) -> Result<Election, LogError> {
         self.shared().check_open()?;
         // The loop of each follower waits here, and its appends must not wake it.
-        self.wait_unless_fenced(Offset(i64::MAX), |_| self.election() != seen).await?;
+        self.wait_unless_fenced::<LogError>(Offset(i64::MAX), |_| self.election() != seen).await?;
         Ok(self.election())
     }
 
@@ -56,7 +56,7 @@ impl MetadataLog {
     }
 
     /// Waits until no truncation or received snapshot is being stored.
-    pub(crate) async fn accepts_appends(&self) -> Result<(), WaitError> {
+    pub(crate) async fn accepts_appends(&self) -> Result<(), LogError> {
         self.wait_unless_fenced(Offset::ZERO, |_| self.shared().log_queue.with(|order, _| order.holds == 0))
             .await
     }
@@ -66,7 +66,7 @@ impl MetadataLog {
     }
 
     /// The change is durable on return.
-    pub(crate) async fn mark_new_voter(&self, mark: NewVoterMark) -> Result<(), QuorumWriteError> {
+    pub(crate) async fn mark_new_voter(&self, mark: NewVoterMark) -> Result<(), ElectionError> {
         let (answer, stored) = oneshot();
         self.shared().log_queue.push(LogOp::MarkNewVoter { mark, answer })?;
         self.shared().answer(stored).await?

@@ -14,7 +14,8 @@ use crate::metrics::Metrics;
 use crate::sync::oneshot::oneshot;
 use crate::values::config::ANSWER_BYTES_MAX;
 use crate::values::ids::Offset;
-use crate::values::outcome::read::{Fetched, Isolation, ReadError, Wanted};
+use crate::values::outcome::log_error::LogError;
+use crate::values::outcome::read::{Fetched, Isolation, Wanted};
 
 impl MetadataLog {
     /// Reads complete batches, starting with the one that contains `from`. Returns at least that one, even if it is larger
@@ -22,8 +23,8 @@ impl MetadataLog {
     /// [`Fetched::next`].
     ///
     /// # Errors
-    /// [`ReadError::OutOfRange`] below the log start or above the log end. At the limit of the isolation the answer is
-    /// empty. After [`ReadError::CorruptBatch`] or [`ReadError::WrongEpoch`], the next open of an
+    /// [`LogError::OutOfRange`] below the log start or above the log end. At the limit of the isolation the answer is
+    /// empty. After [`LogError::CorruptBatch`] or [`LogError::WrongEpoch`], the next open of an
     /// [observer](crate::bare_log::Role::Observer) truncates the log before the damage.
     ///
     /// # Cancel safety
@@ -33,7 +34,7 @@ impl MetadataLog {
         from: Offset,
         isolation: Isolation,
         bytes_max: usize,
-    ) -> Result<Fetched, ReadError> {
+    ) -> Result<Fetched, LogError> {
         let shared = self.shared();
         shared.check_open()?;
         let bytes_max = bytes_max.min(ANSWER_BYTES_MAX);
@@ -41,7 +42,7 @@ impl MetadataLog {
         let (wanted, recent, planned) = shared.contents.change_quietly(|contents| {
             let ends = contents.ends();
             if from < ends.start || from > ends.end {
-                return Err(ReadError::OutOfRange { offset: from, start: ends.start, end: ends.end });
+                return Err(LogError::OutOfRange { offset: from, start: ends.start, end: ends.end });
             }
             let limit = match isolation {
                 Isolation::Committed => ends.high_watermark.min(ends.readable_end()),
@@ -77,7 +78,7 @@ impl MetadataLog {
         Metrics::add(&shared.metrics.reads_from_disk, 1);
         shared.metrics.read_latency.record(shared.rt.monotonic().saturating_sub(called));
 
-        if read.as_ref().is_err_and(ReadError::is_damage) {
+        if read.as_ref().is_err_and(LogError::is_damage) {
             // The caller may end the process as soon as it has the error.
             let (answer, recorded) = oneshot();
             if shared.log_queue.push(LogOp::RecordDamage { offset: from, answer }).is_ok() {

@@ -20,12 +20,12 @@ use crate::log::handle::MetadataLog;
 use crate::recover::decide::choose_snapshot::{Truncation, choose};
 use crate::recover::read::log_extent::LogExtent;
 use crate::sync::blocking::block_on;
-use crate::values::error::{ErrorKind, Fenced, QueueClosed};
 use crate::values::ids::{Epoch, Offset, SnapshotId};
-use crate::values::outcome::read::{Isolation, ReadError};
-use crate::values::snapshot::fault::{SnapshotError, SnapshotFault};
+use crate::values::outcome::log_error::LogError;
+use crate::values::outcome::read::Isolation;
+use crate::values::snapshot::error::SnapshotError;
+use crate::values::snapshot::fault::SnapshotFault;
 use crate::values::snapshot::head::{Inspected, SnapshotHead};
-use crate::values::snapshot::refusal::SnapshotRefusal;
 use crate::values::target::target;
 use bytes::Bytes;
 use kraftlog_codecs::batch::{Batch, BatchHeader, Record};
@@ -192,62 +192,6 @@ fn decompress(compressed: &[u8]) -> Result<(BatchHeader, Bytes), DecodeError> {
     Ok((BatchHeader::parse(&plain)?, plain))
 }
 
-/// Why a replay cannot continue.
-///
-/// It is about reading the records. The `ReplayError` of `kraftlog-image` is about a record that does not fit the state of the cluster.
-#[derive(Debug, Clone, thiserror::Error)]
-#[non_exhaustive]
-pub enum ReplayError {
-    /// A snapshot could not be read. The next step starts again with the newest snapshot.
-    #[error(transparent)]
-    Snapshot(#[from] SnapshotError),
-    /// A snapshot is damaged or does not exist any more, and the log does not contain everything after an
-    /// older one.
-    ///
-    /// A follower can fetch one again while the log is open: ask the leader with the position of an empty log (epoch 0,
-    /// offset 0), pass this position and the answer to [`apply_fetch`](MetadataLog::apply_fetch), and begin a new replay after
-    /// the transfer.
-    #[error("no snapshot can be used to rebuild the state; restore one, or fetch everything again")]
-    NoUsableSnapshot(#[source] SnapshotRefusal),
-    /// The log could not be read.
-    #[error(transparent)]
-    Read(#[from] ReadError),
-    /// A batch of the log is not one that KRaft writes.
-    #[error("cannot decode the batch at offset {offset} of the log")]
-    BadBatch {
-        /// Where.
-        offset: Offset,
-        /// What is wrong with it.
-        #[source]
-        cause: DecodeError,
-    },
-    /// The log is fenced. Unless a lane has panicked, everything that is committed and durable here
-    /// was returned.
-    #[error(transparent)]
-    Fenced(#[from] Fenced),
-    /// The log is closed.
-    #[error("the log is closed")]
-    Closed,
-}
-
-impl ReplayError {
-    /// What the caller can do.
-    pub fn kind(&self) -> ErrorKind {
-        match self {
-            ReplayError::Snapshot(cause) => cause.kind(),
-            ReplayError::Read(cause) => cause.kind(),
-            ReplayError::NoUsableSnapshot(_) | ReplayError::BadBatch { .. } => ErrorKind::Corrupt,
-            ReplayError::Fenced(_) | ReplayError::Closed => ErrorKind::Fenced,
-        }
-    }
-}
-
-impl From<QueueClosed> for ReplayError {
-    fn from(closed: QueueClosed) -> ReplayError {
-        closed.fenced_or(ReplayError::Closed)
-    }
-}
-
 enum State {
     /// Nothing is chosen yet.
     Begin,
@@ -302,11 +246,11 @@ impl Replay {
     /// The next step. Waits if all committed batches were returned.
     ///
     /// # Errors
-    /// [`ReplayError`]. After an error of the disk, call again to repeat the step.
+    /// [`LogError`]. After an error of the disk, call again to repeat the step.
     ///
     /// # Cancel safety
     /// If the future is dropped, nothing is lost.
-    pub async fn next(&mut self) -> Result<Replayed, ReplayError> {
+    pub async fn next(&mut self) -> Result<Replayed, LogError> {
         match self.next_in_memory() {
             Some(batch) => Ok(Replayed::Batch(batch)),
             None => self.next_step().await,
@@ -333,7 +277,7 @@ impl Replay {
         }
     }
 
-    async fn next_step(&mut self) -> Result<Replayed, ReplayError> {
+    async fn next_step(&mut self) -> Result<Replayed, LogError> {
         loop {
             self.log.shared().check_open()?;
             let step = match &mut self.state {
@@ -355,7 +299,7 @@ impl Replay {
     ///
     /// # Panics
     /// Inside an async context, if the runtime can detect it.
-    pub fn next_blocking(&mut self) -> Result<Replayed, ReplayError> {
+    pub fn next_blocking(&mut self) -> Result<Replayed, LogError> {
         let log = self.log.clone();
         block_on(&*log.shared().rt, self.next())
     }
@@ -387,15 +331,15 @@ impl Replay {
     pub(crate) fn end_offered(
         &mut self,
         read: Result<(), SnapshotError>,
-    ) -> Result<Option<Replayed>, ReplayError> {
+    ) -> Result<Option<Replayed>, LogError> {
         let State::Offered(id) = self.state else { unreachable!("a snapshot was offered") };
         match self.end_snapshot(id, read) {
-            Err(ReplayError::Snapshot(SnapshotError::Unknown { .. })) => Ok(None),
+            Err(LogError::Snapshot(SnapshotError::Unknown { .. })) => Ok(None),
             step => step.map(Some),
         }
     }
 
-    async fn begin(&mut self) -> Result<Option<Replayed>, ReplayError> {
+    async fn begin(&mut self) -> Result<Option<Replayed>, LogError> {
         let start = self.log.start_offset();
         if self.next.is_some_and(|next| next >= start) {
             self.state = State::Log(Bytes::new());
@@ -432,7 +376,7 @@ impl Replay {
 
     /// The newest snapshot that can be used, by the rules of open; `None` if the log is replayed from offset
     /// 0.
-    fn choose(&mut self) -> Result<Option<SnapshotId>, ReplayError> {
+    fn choose(&mut self) -> Result<Option<SnapshotId>, LogError> {
         let mut found: Vec<Inspected> = Vec::new();
         // In one step: a received snapshot may replace the log.
         let (known, ends) = self.log.shared().contents.with(|contents| {
@@ -457,11 +401,11 @@ impl Replay {
         }
         // The epochs were compared at open.
         let log = LogExtent { first_base: ends.start, end: ends.end, last_epoch: Epoch(i32::MAX) };
-        let plan = choose(log, &found, &[], Truncation::default()).map_err(ReplayError::NoUsableSnapshot)?;
+        let plan = choose(log, &found, &[], Truncation::default()).map_err(LogError::NoUsableSnapshot)?;
         Ok(plan.latest)
     }
 
-    async fn bootstrap(&mut self, mut reader: SnapshotReader) -> Result<Replayed, ReplayError> {
+    async fn bootstrap(&mut self, mut reader: SnapshotReader) -> Result<Replayed, LogError> {
         let mut records = Vec::new();
         loop {
             match reader.next_batch().await {
@@ -477,7 +421,7 @@ impl Replay {
         Ok(Replayed::Bootstrap(records))
     }
 
-    async fn snapshot_step(&mut self) -> Result<Replayed, ReplayError> {
+    async fn snapshot_step(&mut self) -> Result<Replayed, LogError> {
         loop {
             let State::Snapshot(reader) = &mut self.state else { unreachable!("a snapshot is being read") };
             let id = reader.id();
@@ -496,7 +440,7 @@ impl Replay {
         &mut self,
         id: SnapshotId,
         read: Result<(), SnapshotError>,
-    ) -> Result<Replayed, ReplayError> {
+    ) -> Result<Replayed, LogError> {
         match read {
             Ok(()) => {
                 self.next = Some(id.end_offset);
@@ -514,7 +458,7 @@ impl Replay {
     }
 
     /// Replaces a damaged snapshot, if the log can be replayed without it.
-    fn restart(&mut self, damaged: SnapshotId, fault: SnapshotFault) -> Result<Replayed, ReplayError> {
+    fn restart(&mut self, damaged: SnapshotId, fault: SnapshotFault) -> Result<Replayed, LogError> {
         tracing::error!(target: target!(), id = %damaged, %fault, "snapshot cannot be used");
         self.damaged.push((damaged, fault.clone()));
         self.drop_state(State::Begin);
@@ -530,7 +474,7 @@ impl Replay {
         self.state = state;
     }
 
-    async fn log_step(&mut self) -> Result<Option<Replayed>, ReplayError> {
+    async fn log_step(&mut self) -> Result<Option<Replayed>, LogError> {
         if let Some(batch) = self.next_in_memory() {
             return Ok(Some(Replayed::Batch(batch)));
         }
@@ -541,11 +485,11 @@ impl Replay {
             return self.read_log(next).await;
         }
         // The bytes are no batch, or else the log was closed, which the next step reports.
-        Batch::parse(read).map(|_| None).map_err(|cause| ReplayError::BadBatch { offset: next, cause })
+        Batch::parse(read).map(|_| None).map_err(|cause| LogError::BadBatch { offset: next, cause })
     }
 
     /// Reads batches from `next` on. If there are none, reports this once, then waits for a change.
-    async fn read_log(&mut self, next: Offset) -> Result<Option<Replayed>, ReplayError> {
+    async fn read_log(&mut self, next: Offset) -> Result<Option<Replayed>, LogError> {
         let shared = self.log.shared();
         // Taken before the read, so that a change since then ends the wait.
         let (fenced, before) = (shared.fenced().cloned(), self.log.ends());
@@ -561,9 +505,9 @@ impl Replay {
             // Nothing is committed after `next`, or only part of a batch, or it is not durable in a fenced
             // log.
             Ok(_) => {}
-            Err(ReadError::OutOfRange { start, .. }) if next < start => return Ok(None),
-            Err(ReadError::Closed) => return Err(ReplayError::Closed),
-            Err(ReadError::Fenced(fenced)) => return Err(fenced.into()),
+            Err(LogError::OutOfRange { start, .. }) if next < start => return Ok(None),
+            Err(LogError::Closed) => return Err(LogError::Closed),
+            Err(LogError::Fenced(fenced)) => return Err(fenced.into()),
             Err(error) => return Err(error.into()),
         }
         let is_complete = shared.fenced().is_none() || next >= before.high_watermark;
@@ -608,8 +552,8 @@ impl fmt::Debug for Replay {
 }
 
 /// Adds the values of the records to `records`, without a copy.
-fn collect(batch: &SnapshotBatch, records: &mut Vec<Bytes>) -> Result<(), ReplayError> {
-    let bad = |cause| ReplayError::BadBatch { offset: Offset(batch.header().base_offset), cause };
+fn collect(batch: &SnapshotBatch, records: &mut Vec<Bytes>) -> Result<(), LogError> {
+    let bad = |cause| LogError::BadBatch { offset: Offset(batch.header().base_offset), cause };
     for record in batch.records().map_err(bad)? {
         let value = record.map_err(bad)?.value.unwrap_or_default();
         records.push(batch.bytes().slice_ref(value));

@@ -4,7 +4,7 @@ use crate::lane::shared::ops::{Asked, LogOp, TruncateOp, TruncateTo};
 use crate::log::handle::MetadataLog;
 use crate::sync::oneshot::oneshot;
 use crate::values::ids::Offset;
-use crate::values::outcome::truncate::TruncateError;
+use crate::values::outcome::log_error::LogError;
 use crate::values::position::EpochEnd;
 
 impl MetadataLog {
@@ -15,11 +15,11 @@ impl MetadataLog {
     /// [`AppendError::Truncated`](crate::bare_log::AppendError::Truncated).
     ///
     /// # Errors
-    /// [`TruncateError`].
+    /// [`LogError`].
     ///
     /// # Cancel safety
     /// The log may be truncated anyway.
-    pub async fn truncate_to(&self, offset: Offset) -> Result<Offset, TruncateError> {
+    pub async fn truncate_to(&self, offset: Offset) -> Result<Offset, LogError> {
         self.truncate(TruncateTo::Offset(offset), None).await
     }
 
@@ -33,20 +33,16 @@ impl MetadataLog {
     ///
     /// # Cancel safety
     /// As [`truncate_to`](MetadataLog::truncate_to).
-    pub async fn truncate_to_end_offset(&self, end: EpochEnd) -> Result<Offset, TruncateError> {
+    pub async fn truncate_to_end_offset(&self, end: EpochEnd) -> Result<Offset, LogError> {
         self.truncate(TruncateTo::EndOf(end), None).await
     }
 
     /// Truncates, but only if the log and the leader are still those of the request that the leader has answered.
-    pub(crate) async fn truncate(
-        &self,
-        to: TruncateTo,
-        asked: Option<Asked>,
-    ) -> Result<Offset, TruncateError> {
+    pub(crate) async fn truncate(&self, to: TruncateTo, asked: Option<Asked>) -> Result<Offset, LogError> {
         let (answer, truncated) = oneshot();
         self.shared().log_queue.push_with(|order| {
             if let Some(leading) = order.leading {
-                return Err(TruncateError::IsLeader { epoch: leading.epoch });
+                return Err(LogError::IsLeader { epoch: leading.epoch });
             }
             order.holds += 1;
             Ok((LogOp::Truncate(TruncateOp { to, asked, answer }), ()))

@@ -8,7 +8,8 @@ use crate::lane::shared::ops::{LogOp, VoteOp};
 use crate::log::handle::MetadataLog;
 use crate::sync::oneshot::oneshot;
 use crate::values::ids::{Epoch, NodeId};
-use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
+use crate::values::outcome::election_error::ElectionError;
+use crate::values::outcome::vote::VoteOutcome;
 use kraftlog_codecs::quorum::QuorumState;
 
 /// Reads and writes `quorum-state` beside an open log.
@@ -30,14 +31,14 @@ impl MetadataLog {
     /// moment. So an empty broker writes version 0, and version 1 only with its next write. Both are valid at any kraft.version.
     ///
     /// # Errors
-    /// [`QuorumWriteError`]; the old state is still valid. The epoch must not be below that of `quorum-state`, or below the last one of
+    /// [`ElectionError`]; the old state is still valid. The epoch must not be below that of `quorum-state`, or below the last one of
     /// the log. The leader -1 of Kafka's answers is no leader, and is refused.
     ///
     /// # Cancel safety
     /// The state may be written anyway.
-    pub async fn follow(&self, epoch: Epoch, leader: NodeId) -> Result<(), QuorumWriteError> {
+    pub async fn follow(&self, epoch: Epoch, leader: NodeId) -> Result<(), ElectionError> {
         if self.shared().config.node_id == Some(leader) {
-            return Err(QuorumWriteError::OwnId { node: leader });
+            return Err(ElectionError::OwnId { node: leader });
         }
         self.change_vote(epoch, VoteChange::Follow(leader)).await.map(drop)
     }
@@ -47,14 +48,14 @@ impl MetadataLog {
         &self,
         epoch: Epoch,
         change: VoteChange,
-    ) -> Result<VoteOutcome, QuorumWriteError> {
+    ) -> Result<VoteOutcome, ElectionError> {
         if self.shared().config.is_alone {
-            return Err(QuorumWriteError::Alone);
+            return Err(ElectionError::Alone);
         }
         if let VoteChange::Follow(node) | VoteChange::Lead(node) = change
             && node.0 < 0
         {
-            return Err(QuorumWriteError::NegativeId { node });
+            return Err(ElectionError::NegativeId { node });
         }
 
         let (answer, written) = oneshot();
@@ -66,7 +67,7 @@ impl MetadataLog {
             }
             order.recording.push_back(epoch);
             let op = VoteOp { epoch, change, led, turn: order.turn, answer };
-            Ok::<_, QuorumWriteError>((LogOp::WriteQuorumState(op), ()))
+            Ok::<_, ElectionError>((LogOp::WriteQuorumState(op), ()))
         })?;
         // Tasks that wait for a commit learn of the end of their leadership also if the disk hangs.
         self.shared().contents.wake_all();
@@ -80,11 +81,11 @@ impl QuorumStateFile {
     /// The state on disk; `None` if there never was one.
     ///
     /// # Errors
-    /// [`QuorumWriteError::Closed`].
+    /// [`ElectionError::Closed`].
     ///
     /// # Cancel safety
     /// Nothing is changed.
-    pub async fn read(&self) -> Result<Option<QuorumState>, QuorumWriteError> {
+    pub async fn read(&self) -> Result<Option<QuorumState>, ElectionError> {
         let (answer, read) = oneshot();
         self.log.shared().log_queue.push(LogOp::ReadQuorumState { answer })?;
         Ok(self.log.shared().answer(read).await?)
@@ -107,11 +108,11 @@ impl QuorumStateFile {
     /// The caller chooses the version: 0 at kraft.version 0, 1 at kraft.version 1.
     ///
     /// # Errors
-    /// [`QuorumWriteError`]; the old state is still valid.
+    /// [`ElectionError`]; the old state is still valid.
     ///
     /// # Cancel safety
     /// The state may be written anyway.
-    pub async fn write(&self, state: &QuorumState) -> Result<(), QuorumWriteError> {
+    pub async fn write(&self, state: &QuorumState) -> Result<(), ElectionError> {
         // In the file, the id -1 means that there is none. The log must read it in the same way before its next open.
         let leader_id = state.leader_id.filter(|id| *id != -1);
         let voted = state.voted.filter(|vote| vote.id != -1);

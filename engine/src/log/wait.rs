@@ -2,9 +2,8 @@
 
 use crate::contents::log::Ends;
 use crate::log::handle::MetadataLog;
-use crate::values::error::QueueClosed;
+use crate::values::error::{Fenced, QueueClosed};
 use crate::values::ids::Offset;
-use crate::values::outcome::close::WaitError;
 
 impl MetadataLog {
     /// Waits until `decide` has a result. Appends and commits do not wake it while the high watermark is below `from`.
@@ -18,11 +17,11 @@ impl MetadataLog {
     }
 
     /// As [`wait_from`](MetadataLog::wait_from), for a condition that a fenced log will never meet.
-    pub(crate) async fn wait_unless_fenced(
+    pub(crate) async fn wait_unless_fenced<E: From<QueueClosed> + From<Fenced>>(
         &self,
         from: Offset,
         mut condition: impl FnMut(Ends) -> bool,
-    ) -> Result<(), WaitError> {
+    ) -> Result<(), E> {
         let decide = |ends| {
             if condition(ends) { Some(Ok(())) } else { self.shared().fenced().cloned().map(Err) }
         };

@@ -2,9 +2,8 @@
 //!
 //! An entry that Kafka refuses stays as it is written, because the network of a program may understand it.
 
-use super::config_error::ConfigError;
 use super::listeners::host_and_port;
-use crate::settings::Settings;
+use crate::settings::{ConfigError, Settings};
 use crate::values::ids::Endpoint;
 use kraftlog_codecs::properties::split_list;
 

@@ -4,12 +4,11 @@
 //! the metadata log. It checks the same rules between them as Kafka does before `kafka-storage` or a server
 //! starts. It does not check the other keys, which [`NodeConfig::other_keys`] lists: the server does that.
 
-use super::config_error::{ConfigError, VoterIds};
 use super::listeners::{Listener, Listeners};
 use super::log_properties::{NOT_AN_INT, number};
 use super::timers::{self, Timers};
 use super::{bootstrap_servers, fetch_limits};
-use crate::settings::{Mistake, Remark, Settings};
+use crate::settings::{ConfigError, Mistake, Remark, Settings};
 use crate::values::config::{LogConfig, Role};
 use crate::values::ids::{Endpoint, NodeId, Voter, VoterSet};
 use kraftlog_codecs::properties::{AddressParts, Properties, split_list, trim};
@@ -354,7 +353,7 @@ fn check_roles(
 ) -> Result<(), ConfigError> {
     let is_broker = roles.contains(&ProcessRole::Broker);
     let is_voter = voters.iter().any(|voter| voter.id == node_id);
-    let voter_ids = || VoterIds(voters.iter().map(|voter| voter.id).collect());
+    let voter_ids = || voters.iter().map(|voter| voter.id).collect();
     if !roles.contains(&ProcessRole::Controller) {
         if is_voter {
             return Err(ConfigError::BrokerIsVoter { node_id, voters: voter_ids() });

@@ -1,9 +1,9 @@
 //! A [`NodeConfig`] from values in code. It passes the same checks as a `server.properties`.
 
 use super::config::NodeConfig;
-use super::config_error::ConfigError;
 use super::timers::Timers;
 use super::{fetch_limits, listeners};
+use crate::settings::ConfigError;
 use crate::values::ids::{Endpoint, NodeId};
 use kraftlog_codecs::properties::Properties;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,7 +1,6 @@
 //! Connects a refusal of a configuration with the lines that cause it, and keeps resolved values out of it.
 
-use super::config_error::ConfigError;
-use crate::settings::Settings;
+use crate::settings::{ConfigError, Settings};
 use kraftlog_codecs::properties::split_list;
 
 const ROLES: &str = "process.roles";
@@ -14,12 +13,12 @@ impl ConfigError {
     /// Returns lines for a user: where the keys of this error are set, and the probable mistakes in them.
     pub fn details(&self, settings: &Settings) -> Vec<String> {
         let mut keys = self.keys(settings);
-        let of_provider = if let ConfigError::Provider(error) = self { error.provider_key() } else { None };
+        let of_provider = self.provider_key();
         keys.extend(of_provider.as_deref());
         let set = keys.iter().filter(|key| settings.written().get(key).is_some());
         let mut lines: Vec<String> = set.map(|key| format!("in {}: {key}", settings.location(key))).collect();
         if lines.is_empty() {
-            lines.push(format!("in {}", settings.location(keys[0])));
+            lines.extend(keys.first().map(|key| format!("in {}", settings.location(key))));
         }
         lines.extend(keys.iter().flat_map(|key| settings.remarks(key)).map(|remark| remark.to_string()));
         lines
@@ -27,7 +26,7 @@ impl ConfigError {
 
     /// Shows the placeholders instead of an invalid value [from a provider](Settings::is_from_provider).
     pub(crate) fn without_secrets(self, settings: &Settings) -> ConfigError {
-        let key = self.keys(settings)[0];
+        let Some(&key) = self.keys(settings).first() else { return self };
         let written = match settings.written().get(key) {
             Some(written) if settings.is_from_provider(key) => written.to_owned(),
             _ => return self,
@@ -44,7 +43,7 @@ impl ConfigError {
         }
     }
 
-    /// The keys that cause the error; at least one. If the message shows a value, it is that of the first.
+    /// The keys that cause the error. If the message shows a value, it is that of the first.
     fn keys(&self, settings: &Settings) -> Vec<&str> {
         let is_set = |key| settings.written().get(key).is_some();
         let or_synonym = |key| match key {
@@ -78,7 +77,8 @@ impl ConfigError {
             }
             ConfigError::NoBrokerListener => vec![LISTENERS, ADVERTISED, NAMES],
             ConfigError::TwoSpellings { .. } => vec![or_synonym("log.dirs"), "metadata.log.dir"],
-            ConfigError::Provider(error) => vec![&error.key],
+            ConfigError::Provider { key, .. } => vec![key],
+            ConfigError::File { .. } => Vec::new(),
         }
     }
 }

@@ -2,8 +2,7 @@
 
 use super::ensemble::{IdentityError, LogDirError};
 use super::learned::ControllerAnswer;
-use crate::files::dir::DirError;
-use crate::values::error::{ErrorKind, fences, io_kind};
+use crate::values::error::{ErrorKind, io_kind};
 use crate::values::ids::NodeId;
 use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::uuid::Uuid;
@@ -13,7 +12,10 @@ use std::path::PathBuf;
 
 /// Why a node did not start. Nothing was changed, except for `Io` during a write of a `meta.properties`: that
 /// file has its old or its new content, and the next start completes the others.
-#[derive(Debug, thiserror::Error)]
+///
+/// Or why it has not learned its cluster id. After [`OtherCluster`](StartError::OtherCluster) and
+/// [`SyncFailed`](StartError::SyncFailed), the node must stop.
+#[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 pub enum StartError {
     /// The node can take part in the first election of its cluster, and a directory has no `meta.properties`.
@@ -123,69 +125,15 @@ pub enum StartError {
     Locked(#[from] LockError),
     /// The metadata directory is in use, or its back end is not available.
     #[error(transparent)]
-    Dir(#[from] DirError),
+    Dir(#[from] OpenError),
     /// A file could not be read or written.
     #[error(transparent)]
     Io(#[from] IoError),
     /// The thread that reads and writes the files panicked.
     #[error("the I/O thread of the start panicked; the log of this process has the reason")]
     LaneGone,
-}
 
-pub(super) fn list(dirs: &[PathBuf]) -> String {
-    dirs.iter().map(|dir| dir.display().to_string()).collect::<Vec<_>>().join(", ")
-}
-
-impl StartError {
-    /// Returns what the caller can do.
-    pub fn kind(&self) -> ErrorKind {
-        match self {
-            StartError::NotFormatted { .. }
-            | StartError::FormatInterrupted { .. }
-            | StartError::PartlyFormatted { .. }
-            | StartError::DirectoryHasData { .. }
-            | StartError::UnfinishedRestore { .. }
-            | StartError::VoterLostItsDirectoryId { .. }
-            | StartError::Identity(_)
-            | StartError::UnexpectedMetadataLog { .. } => ErrorKind::Refused,
-            StartError::InvalidClusterId { .. } => ErrorKind::Invalid,
-            StartError::Log(error) => error.kind(),
-            StartError::MetadataDirUnavailable { cause: LogDirError::Malformed { .. }, .. } => {
-                ErrorKind::Corrupt
-            }
-            StartError::MetadataDirUnavailable { .. } => ErrorKind::Refused,
-            StartError::Locked(LockError::Io(cause)) | StartError::Io(cause) => io_kind(cause),
-            StartError::Locked(_) => ErrorKind::Locked,
-            StartError::Dir(error) => error.kind(),
-            StartError::LaneGone => ErrorKind::Fenced,
-        }
-    }
-
-    /// Returns a short name of the error, for programs.
-    pub fn name(&self) -> &'static str {
-        match self {
-            StartError::NotFormatted { .. }
-            | StartError::FormatInterrupted { .. }
-            | StartError::PartlyFormatted { .. } => "NotFormatted",
-            StartError::VoterLostItsDirectoryId { .. } => "DirectoryIdMissing",
-            StartError::InvalidClusterId { .. } => "InvalidClusterId",
-            StartError::Identity(error) => error.name(),
-            StartError::MetadataDirUnavailable { cause, .. } => cause.name(),
-            StartError::UnexpectedMetadataLog { .. }
-            | StartError::DirectoryHasData { .. }
-            | StartError::UnfinishedRestore { .. } => "DirectoryHasData",
-            _ if self.kind() == ErrorKind::Locked => "DirectoryLocked",
-            _ => "IoError",
-        }
-    }
-}
-
-/// Why a cluster id was not stored. The id in memory did not change.
-///
-/// After [`Mismatch`](LearnError::Mismatch) and [`SyncFailed`](LearnError::SyncFailed) the node must stop.
-#[derive(Debug, Clone, thiserror::Error)]
-#[non_exhaustive]
-pub enum LearnError {
+    // Learning the cluster id. The id in memory did not change.
     /// No controller has answered.
     #[error("no controller has answered with the cluster id; ask again")]
     NoAnswer,
@@ -217,7 +165,7 @@ pub enum LearnError {
         "{source_name} reports cluster id \"{given}\", but this node belongs to cluster \"{known}\"; stop the node and check \
          controller.quorum.bootstrap.servers"
     )]
-    Mismatch {
+    OtherCluster {
         /// The id of this call.
         given: String,
         /// The id of this node.
@@ -225,10 +173,6 @@ pub enum LearnError {
         /// Who reports the other id.
         source_name: String,
     },
-    /// The `meta.properties` of the metadata directory could not be written. It has its old content. The next call writes it
-    /// again.
-    #[error(transparent)]
-    Io(IoError),
     /// A sync in the metadata directory failed, in this call or an earlier one. No call writes after that.
     #[error("a sync of meta.properties failed; start the node again to store the cluster id")]
     SyncFailed {
@@ -238,24 +182,57 @@ pub enum LearnError {
     },
     /// The thread that writes the files panicked.
     #[error("the I/O thread panicked while it wrote the cluster id; start the node again")]
-    LaneGone,
+    LearningLaneGone,
 }
 
-impl From<IoError> for LearnError {
-    fn from(cause: IoError) -> LearnError {
-        if fences(&cause) { LearnError::SyncFailed { cause } } else { LearnError::Io(cause) }
-    }
+pub(super) fn list(dirs: &[PathBuf]) -> String {
+    dirs.iter().map(|dir| dir.display().to_string()).collect::<Vec<_>>().join(", ")
 }
 
-impl LearnError {
+impl StartError {
     /// Returns what the caller can do.
     pub fn kind(&self) -> ErrorKind {
         match self {
-            LearnError::NoAnswer => ErrorKind::Retry,
-            LearnError::InvalidId { .. } => ErrorKind::Invalid,
-            LearnError::Mismatch { .. } | LearnError::Disagreement { .. } => ErrorKind::Refused,
-            LearnError::Io(cause) => io_kind(cause),
-            LearnError::SyncFailed { .. } | LearnError::LaneGone => ErrorKind::Fenced,
+            StartError::NotFormatted { .. }
+            | StartError::FormatInterrupted { .. }
+            | StartError::PartlyFormatted { .. }
+            | StartError::DirectoryHasData { .. }
+            | StartError::UnfinishedRestore { .. }
+            | StartError::VoterLostItsDirectoryId { .. }
+            | StartError::Identity(_)
+            | StartError::OtherCluster { .. }
+            | StartError::Disagreement { .. }
+            | StartError::UnexpectedMetadataLog { .. } => ErrorKind::Refused,
+            StartError::InvalidClusterId { .. } | StartError::InvalidId { .. } => ErrorKind::Invalid,
+            StartError::NoAnswer => ErrorKind::Retry,
+            StartError::Log(error) | StartError::Dir(error) => error.kind(),
+            StartError::MetadataDirUnavailable { cause: LogDirError::Malformed { .. }, .. } => {
+                ErrorKind::Corrupt
+            }
+            StartError::MetadataDirUnavailable { .. } => ErrorKind::Refused,
+            StartError::Locked(LockError::Io(cause)) | StartError::Io(cause) => io_kind(cause),
+            StartError::Locked(_) => ErrorKind::Locked,
+            StartError::LaneGone | StartError::LearningLaneGone | StartError::SyncFailed { .. } => {
+                ErrorKind::Fenced
+            }
+        }
+    }
+
+    /// Returns a short name of the error, for programs.
+    pub fn name(&self) -> &'static str {
+        match self {
+            StartError::NotFormatted { .. }
+            | StartError::FormatInterrupted { .. }
+            | StartError::PartlyFormatted { .. } => "NotFormatted",
+            StartError::VoterLostItsDirectoryId { .. } => "DirectoryIdMissing",
+            StartError::InvalidClusterId { .. } => "InvalidClusterId",
+            StartError::Identity(error) => error.name(),
+            StartError::MetadataDirUnavailable { cause, .. } => cause.name(),
+            StartError::UnexpectedMetadataLog { .. }
+            | StartError::DirectoryHasData { .. }
+            | StartError::UnfinishedRestore { .. } => "DirectoryHasData",
+            _ if self.kind() == ErrorKind::Locked => "DirectoryLocked",
+            _ => "IoError",
         }
     }
 }

@@ -1,8 +1,7 @@
 //! The limits of a fetch, from Kafka's settings. A value that Kafka refuses counts as not set.
 
-use super::config_error::ConfigError;
 use super::log_properties::{NOT_AN_INT, number};
-use crate::settings::Settings;
+use crate::settings::{ConfigError, Settings};
 
 pub(super) const RECORDS: &str = "controller.quorum.fetch.max.bytes";
 pub(super) const SNAPSHOT: &str = "controller.quorum.fetch.snapshot.max.bytes";

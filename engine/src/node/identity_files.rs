@@ -12,7 +12,7 @@
 
 use super::cluster_id::{ClusterId, fault};
 use super::ensemble::LogDirError;
-use super::error::LearnError;
+use super::error::StartError;
 use super::learned::LearnedClusterId;
 use super::plan::OfflineDir;
 use super::start::{DirLocks, StartedDirs};
@@ -83,7 +83,7 @@ impl File {
 }
 
 /// The result of a write, for every call that waits for it.
-type Answer = Arc<Receiver<Result<(), LearnError>>>;
+type Answer = Arc<Receiver<Result<(), StartError>>>;
 
 impl IdentityFiles {
     pub(super) fn new(
@@ -127,20 +127,20 @@ impl IdentityFiles {
     }
 
     /// Writes the cluster id to every file that lacks it, and then sets it in memory.
-    pub(crate) async fn learn(self: &Arc<Self>, learned: &LearnedClusterId) -> Result<(), LearnError> {
+    pub(crate) async fn learn(self: &Arc<Self>, learned: &LearnedClusterId) -> Result<(), StartError> {
         match self.begin(learned)? {
-            Some(answer) => answer.get().await.unwrap_or(Err(LearnError::LaneGone)),
+            Some(answer) => answer.get().await.unwrap_or(Err(StartError::LearningLaneGone)),
             None => Ok(()),
         }
     }
 
     /// Starts a write or joins the one that runs. Returns `None` if the id is durable already.
-    fn begin(self: &Arc<Self>, learned: &LearnedClusterId) -> Result<Option<Answer>, LearnError> {
+    fn begin(self: &Arc<Self>, learned: &LearnedClusterId) -> Result<Option<Answer>, StartError> {
         let id = reported_id(learned)?;
         let mut state = self.state.lock();
         if let Some(known) = state.cluster_id.clone().filter(|known| known != id) {
             let error =
-                LearnError::Mismatch { given: id.to_owned(), known, source_name: learned.to_string() };
+                StartError::OtherCluster { given: id.to_owned(), known, source_name: learned.to_string() };
             tracing::error!(target: target!(), "{error}");
             return Err(error);
         }
@@ -151,7 +151,7 @@ impl IdentityFiles {
             return Ok(Some(Arc::clone(writing)));
         }
         if let Some(cause) = state.files.last().and_then(File::failed_sync) {
-            return Err(LearnError::SyncFailed { cause: cause.clone() });
+            return Err(StartError::SyncFailed { cause: cause.clone() });
         }
         let (answer, done) = oneshot();
         let (files, cluster_id, source) = (Arc::clone(self), id.to_owned(), learned.to_string());
@@ -182,7 +182,7 @@ impl IdentityFiles {
         Ok(Some(done))
     }
 
-    async fn write_cluster_id(&self, disk: &dyn Disk, id: &str) -> Result<(), LearnError> {
+    async fn write_cluster_id(&self, disk: &dyn Disk, id: &str) -> Result<(), StartError> {
         let last = self.state.lock().files.len() - 1;
         let results = for_all((0..last).collect(), |index| self.write_one(disk, index, id)).await;
         for (index, written) in results.into_iter().enumerate() {
@@ -191,7 +191,9 @@ impl IdentityFiles {
                 tracing::error!(target: target!(), dir = %dir.display(), %cause, reason = reason(&cause), "log directory is offline until the next start");
             }
         }
-        Ok(self.write_one(disk, last, id).await?)
+        self.write_one(disk, last, id).await.map_err(|cause| {
+            if fences(&cause) { StartError::SyncFailed { cause } } else { StartError::Io(cause) }
+        })
     }
 
     /// Writes the id to the file with this number, unless it has one or may not be written any more.
@@ -223,22 +225,22 @@ impl IdentityFiles {
 }
 
 /// The id, if all sources agree and it can be stored.
-fn reported_id(learned: &LearnedClusterId) -> Result<&str, LearnError> {
+fn reported_id(learned: &LearnedClusterId) -> Result<&str, StartError> {
     let id = match learned {
         LearnedClusterId::Record { cluster_id, .. } | LearnedClusterId::Fetch { cluster_id, .. } => {
             cluster_id
         }
         LearnedClusterId::Answers(answers) => {
-            let first = answers.first().ok_or(LearnError::NoAnswer)?;
+            let first = answers.first().ok_or(StartError::NoAnswer)?;
             if let Some(other) = answers.iter().find(|answer| answer.cluster_id != first.cluster_id) {
-                return Err(LearnError::Disagreement { first: first.clone(), other: other.clone() });
+                return Err(StartError::Disagreement { first: first.clone(), other: other.clone() });
             }
             &first.cluster_id
         }
     };
     match fault(id) {
         Some(reason) => {
-            Err(LearnError::InvalidId { id: id.clone(), reason, source_name: learned.to_string() })
+            Err(StartError::InvalidId { id: id.clone(), reason, source_name: learned.to_string() })
         }
         None => Ok(id),
     }

@@ -1,6 +1,6 @@
 //! The listeners of a node: `listeners`, `advertised.listeners`, and which of them are for controllers.
 
-use super::config_error::ConfigError;
+use crate::settings::ConfigError;
 use kraftlog_codecs::properties::{AddressParts, Properties, split_list, trim};
 
 /// One entry of `listeners` or `advertised.listeners`.

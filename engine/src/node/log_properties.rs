@@ -1,7 +1,6 @@
 //! The options of the log from Kafka's `server.properties`.
 
-use super::config_error::ConfigError;
-use crate::settings::Settings;
+use crate::settings::{ConfigError, Settings};
 use crate::values::config::LogConfig;
 use kraftlog_codecs::properties::{Properties, trim};
 use std::str::FromStr;

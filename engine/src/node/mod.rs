@@ -35,7 +35,6 @@ mod bootstrap_servers;
 pub(crate) mod cluster_id;
 mod config;
 mod config_builder;
-mod config_error;
 mod config_refusal;
 pub(crate) mod ensemble;
 mod error;
@@ -59,9 +58,8 @@ pub(crate) mod unknown_partitions;
 pub use cluster_id::ClusterId;
 pub use config::{NodeConfig, ProcessRole, StaticVoter};
 pub use config_builder::NodeConfigBuilder;
-pub use config_error::{ConfigError, VoterIds};
 pub use ensemble::{DirState, Ensemble, IdentityError, JOINING_IDENTITY, LogDir, LogDirError};
-pub use error::{LearnError, StartError};
+pub use error::StartError;
 pub use findings::{StartFindings, StartRole, check_log};
 pub use learned::{ControllerAnswer, LearnedClusterId};
 pub use listeners::Listener;
@@ -75,7 +73,7 @@ pub(crate) use fetch_limits::FetchLimits;
 pub(crate) use identity_files::IdentityFiles;
 pub(crate) use survey::{DirSurvey, survey};
 
-use crate::files::dir::{DirError, MetadataDir, open_rt, real_path};
+use crate::files::dir::{MetadataDir, open_rt, real_path};
 use crate::log::handle::MetadataLog;
 use crate::values::config::LogConfig;
 use crate::values::ids::NodeId;
@@ -211,7 +209,7 @@ impl Node {
         options: StartOptions,
         rt: Arc<dyn Rt>,
         backend: BackendReport,
-        resolve: fn(&Path) -> Result<PathBuf, DirError>,
+        resolve: fn(&Path) -> Result<PathBuf, OpenError>,
     ) -> Result<Node, StartError> {
         for error in fetch_limits::ignored(config.settings()) {
             tracing::warn!(target: target!(), "{error}; the node ignores this setting");
@@ -311,11 +309,11 @@ impl Node {
     /// An open log of this node uses the id at once, so a controller needs no restart before it leads.
     ///
     /// # Errors
-    /// [`LearnError`]. The id in memory did not change.
+    /// [`StartError`]. The id in memory did not change.
     ///
     /// # Cancel safety
     /// A write that has begun continues. Call again to wait for it.
-    pub async fn learn_cluster_id(&self, learned: &LearnedClusterId) -> Result<(), LearnError> {
+    pub async fn learn_cluster_id(&self, learned: &LearnedClusterId) -> Result<(), StartError> {
         self.files.learn(learned).await
     }
 
@@ -323,7 +321,7 @@ impl Node {
     ///
     /// # Errors
     /// See [`learn_cluster_id`](Node::learn_cluster_id).
-    pub fn learn_cluster_id_blocking(&self, learned: &LearnedClusterId) -> Result<(), LearnError> {
+    pub fn learn_cluster_id_blocking(&self, learned: &LearnedClusterId) -> Result<(), StartError> {
         kraftlog_io::rt::block_on(self.learn_cluster_id(learned))
     }
 }

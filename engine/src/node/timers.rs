@@ -1,8 +1,7 @@
 //! The timers of a quorum, from Kafka's settings.
 
-use super::config_error::ConfigError;
 use super::log_properties::{NOT_AN_INT, number};
-use crate::settings::Settings;
+use crate::settings::{ConfigError, Settings};
 use std::time::Duration;
 
 const FETCH_TIMEOUT: &str = "controller.quorum.fetch.timeout.ms";

@@ -1,9 +1,9 @@
 //! The options of a start.
 
 use super::member::Member;
-use crate::error::EngineError;
 use crate::node::{Node, NodeConfig, StartOptions};
 use crate::values::config::LogConfig;
+use crate::values::engine_error::EngineError;
 use kraftlog_io::{BackendChoice, BackendReport, LocalExecutor, Rt};
 use std::fmt;
 use std::sync::Arc;

@@ -11,9 +11,9 @@
 use super::error::QuorumError;
 use super::member::Member;
 use super::messages::{Answer, FetchReply, FetchRequest};
-use crate::error::EngineError;
 use crate::log::fetch::FetchAnswer;
-use crate::node::{ClusterId, LearnError, LearnedClusterId};
+use crate::node::{ClusterId, LearnedClusterId, StartError};
+use crate::values::engine_error::EngineError;
 use crate::values::ids::Offset;
 use crate::values::outcome::append::AppendError;
 
@@ -73,7 +73,7 @@ impl Member {
         let learned = LearnedClusterId::Fetch { cluster_id: named.to_string(), from: answer.from };
         match self.learn_cluster_id(&learned).await {
             // The answer of another cluster has come first.
-            Err(error) if matches!(error.downcast_ref(), Some(LearnError::Mismatch { .. })) => {
+            Err(error) if matches!(error.downcast_ref(), Some(StartError::OtherCluster { .. })) => {
                 Err(other_cluster())
             }
             stored => stored,

@@ -2,7 +2,7 @@
 
 use super::messages::Refusal;
 use crate::contents::vote::{NEW_VOTER_FILE, OLDER_COPY};
-use crate::error::EngineError;
+use crate::values::engine_error::EngineError;
 use crate::values::error::ErrorKind;
 use crate::values::ids::{Epoch, Leader, NodeId, Offset};
 use crate::values::outcome::append::AppendError;

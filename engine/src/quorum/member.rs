@@ -7,7 +7,6 @@ use super::messages::{Answer, Cluster, Refusal};
 use crate::contents::log::Ends;
 use crate::contents::observed::Observed;
 use crate::contents::vote::VoteChange;
-use crate::error::EngineError;
 use crate::loader::Loader;
 use crate::log::handle::MetadataLog;
 use crate::metrics::Metrics;
@@ -15,9 +14,10 @@ use crate::node::{ClusterId, FetchLimits, IdentityFiles, Node, NodeConfig, Timer
 use crate::sync::Mutex;
 use crate::values::config::{LogConfig, Role};
 use crate::values::election::{Election, ReplicaKey, distinct_voters};
+use crate::values::engine_error::EngineError;
 use crate::values::ids::{Epoch, Leader, NodeId, Voter};
+use crate::values::outcome::election_error::ElectionError;
 use crate::values::outcome::open_report::OpenReport;
-use crate::values::outcome::vote::QuorumWriteError;
 use crate::values::target::target;
 use kraftlog_codecs::uuid::Uuid;
 use std::collections::BTreeSet;
@@ -284,7 +284,7 @@ impl Member {
     }
 
     /// Stores this epoch and its leader, unless the node has them or a newer epoch.
-    pub(super) async fn enter(&self, epoch: Epoch, leader: Option<NodeId>) -> Result<(), QuorumWriteError> {
+    pub(super) async fn enter(&self, epoch: Epoch, leader: Option<NodeId>) -> Result<(), ElectionError> {
         // Only a campaign makes this node the leader.
         let leader = leader.filter(|leader| leader.0 >= 0 && *leader != self.id());
         let own = self.election();
@@ -298,7 +298,7 @@ impl Member {
         self.mark_before_first_epoch().await?;
         match self.log().change_vote(epoch, leader.map_or(VoteChange::Enter, VoteChange::Follow)).await {
             // Another task has stored a newer epoch meanwhile.
-            Err(QuorumWriteError::EpochGoesDown { .. }) => Ok(()),
+            Err(ElectionError::EpochGoesDown { .. }) => Ok(()),
             stored => stored.map(drop),
         }
     }

@@ -19,9 +19,9 @@ use super::error::QuorumError;
 use super::leader::leader_state::Checks;
 use super::leader::leadership::Leadership;
 use super::member::Member;
-use crate::error::EngineError;
 use crate::node::Timers;
 use crate::sync::period::Period;
+use crate::values::engine_error::EngineError;
 use crate::values::ids::Offset;
 use std::time::Duration;
 

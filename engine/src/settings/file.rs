@@ -12,14 +12,14 @@ pub(super) const BYTES_MAX: usize = 16 << 20;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{}: {fault}", path.display())]
 #[non_exhaustive]
-pub struct FileError {
+pub struct UnreadableFile {
     /// The file.
     pub path: PathBuf,
     /// The reason.
     pub fault: FileFault,
 }
 
-/// Why a file of settings cannot be read, such as `server.properties`. It is part of a [`FileError`].
+/// Why a file of settings cannot be read, such as `server.properties`. It is part of a [`UnreadableFile`].
 ///
 /// [`bootstrap::FileFault`](crate::bootstrap::FileFault), in contrast, is about the content of a file of bootstrap records.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -58,12 +58,12 @@ impl FileFault {
         FileFault::NotUtf8 { line: valid.split(|&byte| byte == b'\n').count() }
     }
 
-    pub(super) fn at(self, path: &Path) -> FileError {
-        FileError { path: path.to_path_buf(), fault: self }
+    pub(super) fn at(self, path: &Path) -> UnreadableFile {
+        UnreadableFile { path: path.to_path_buf(), fault: self }
     }
 }
 
-pub(super) fn io_error(path: &Path, error: &io::Error) -> FileError {
+pub(super) fn io_error(path: &Path, error: &io::Error) -> UnreadableFile {
     let fault = FileFault::dangling_link(path);
     fault.unwrap_or_else(|| FileFault::Io { kind: error.kind(), text: error.to_string() }).at(path)
 }
@@ -72,7 +72,7 @@ pub(super) fn io_error(path: &Path, error: &io::Error) -> FileError {
 ///
 /// # Errors
 /// It cannot be read, or it is larger than 16 MiB.
-pub fn read_file(path: &Path) -> Result<Vec<u8>, FileError> {
+pub fn read_file(path: &Path) -> Result<Vec<u8>, UnreadableFile> {
     let mut bytes = Vec::new();
     std::fs::File::open(path)
         .and_then(|file| file.take(BYTES_MAX as u64 + 1).read_to_end(&mut bytes))

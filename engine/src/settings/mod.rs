@@ -16,7 +16,8 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
-mod file;
+mod error;
+pub(crate) mod file;
 mod placeholder;
 mod provider_files;
 mod providers;
@@ -24,8 +25,9 @@ mod remark;
 mod saved_text;
 pub(crate) mod values;
 
-pub use file::{FileError, FileFault, read_file};
-pub use providers::{ProviderError, ProviderFault, Unresolved};
+pub use error::{ConfigError, ProviderFault};
+pub use file::{FileFault, UnreadableFile, read_file};
+pub use providers::Unresolved;
 pub use remark::{Location, Mistake, Remark};
 pub use saved_text::{SavedText, read_text};
 pub use values::Settings;

@@ -2,7 +2,7 @@
 //!
 //! Each file is read and parsed once, so all keys see the same content. A file is UTF-8, and a byte-order mark is a part of it, as in Kafka.
 
-use super::file::{BYTES_MAX, FileError, FileFault, read_file};
+use super::file::{BYTES_MAX, FileFault, UnreadableFile, read_file};
 use kraftlog_codecs::encoding::ForeignEncoding;
 use kraftlog_codecs::properties::Properties;
 use std::collections::BTreeMap;
@@ -14,8 +14,8 @@ pub(super) const SUM_BYTES_MAX: usize = 2 * BYTES_MAX + (1 << 20);
 
 #[derive(Clone, Default)]
 pub(super) struct ProviderFiles {
-    texts: BTreeMap<PathBuf, Result<Arc<str>, FileError>>,
-    parsed: BTreeMap<PathBuf, Result<Arc<ParsedFile>, FileError>>,
+    texts: BTreeMap<PathBuf, Result<Arc<str>, UnreadableFile>>,
+    parsed: BTreeMap<PathBuf, Result<Arc<ParsedFile>, UnreadableFile>>,
     sum_bytes: usize,
 }
 
@@ -35,7 +35,7 @@ impl ProviderFiles {
         self.sum_bytes > SUM_BYTES_MAX
     }
 
-    pub(super) fn text(&mut self, path: &Path) -> Result<Arc<str>, FileError> {
+    pub(super) fn text(&mut self, path: &Path) -> Result<Arc<str>, UnreadableFile> {
         if let Some(known) = self.texts.get(path) {
             return known.clone();
         }
@@ -52,7 +52,7 @@ impl ProviderFiles {
         text
     }
 
-    pub(super) fn properties(&mut self, path: &Path) -> Result<Arc<ParsedFile>, FileError> {
+    pub(super) fn properties(&mut self, path: &Path) -> Result<Arc<ParsedFile>, UnreadableFile> {
         if let Some(known) = self.parsed.get(path) {
             return known.clone();
         }

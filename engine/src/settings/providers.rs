@@ -11,9 +11,10 @@
 //!
 //! A provider's file that exists but cannot be read is an error. So is a missing file of a `FileConfigProvider` without an allow list.
 
-use super::file::{FileError, FileFault, io_error};
+use super::error::{ConfigError, PLACEHOLDERS_MAX, ProviderFault};
+use super::file::{FileFault, UnreadableFile, io_error};
 use super::placeholder::{Placeholder, placeholders};
-use super::provider_files::{ProviderFiles, SUM_BYTES_MAX};
+use super::provider_files::ProviderFiles;
 use kraftlog_codecs::encoding::ForeignEncoding;
 use kraftlog_codecs::properties::Properties;
 use kraftlog_codecs::quoted::Quoted;
@@ -22,49 +23,6 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 const PACKAGE: &str = "org.apache.kafka.common.config.provider.";
-/// Largest number of placeholders in one value.
-const PLACEHOLDERS_MAX: usize = 256;
-
-/// A value that cannot be resolved.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{} depends on the config provider {}: {fault}", key.escape_debug(), Quoted(provider))]
-#[non_exhaustive]
-pub struct ProviderError {
-    /// The key of the value.
-    pub key: String,
-    /// The name of the provider.
-    pub provider: String,
-    /// The reason.
-    pub fault: Box<ProviderFault>,
-}
-
-/// Why a config provider fails.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-#[allow(missing_docs, reason = "the messages describe the variants")]
-pub enum ProviderFault {
-    #[error(
-        "its class {} does not come with Kafka, so kraftlog cannot run it; check the spelling, or use a copy of the \
-         configuration that has the value itself", Quoted(.0)
-    )]
-    ForeignClass(String),
-    #[error("its class {} ends with a blank, so Kafka does not find it; remove the blank", Quoted(.0))]
-    BlankInClass(String),
-    #[error("an environment variable has no path and no default value; write ${{provider:NAME}}")]
-    PathOfVariable,
-    #[error("kraftlog cannot use its allowlist.pattern: {0}; correct or simplify the pattern")]
-    Pattern(String),
-    #[error("{} in its allowed.paths must be an absolute path that exists, without blanks around it", Quoted(.0))]
-    AllowedPath(String),
-    #[error("could not read {0}")]
-    File(FileError),
-    #[error(
-        "the value has more than {PLACEHOLDERS_MAX} placeholders, or the files and results of all placeholders have more than {} MiB; \
-         use fewer or smaller ones", SUM_BYTES_MAX >> 20
-    )]
-    TooLarge,
-}
-
 /// Why a placeholder stays in a value, here and in Kafka.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -89,19 +47,20 @@ pub enum Unresolved {
     #[error("{} does not contain {}", path.display(), Quoted(key))]
     NoKey { path: PathBuf, key: String },
     #[error(transparent)]
-    File(FileError),
+    File(UnreadableFile),
 }
 
-impl ProviderError {
+impl ConfigError {
     /// Returns the key of the provider's own setting, if that is the cause.
     pub(crate) fn provider_key(&self) -> Option<String> {
-        let setting = match *self.fault {
+        let ConfigError::Provider { provider, fault, .. } = self else { return None };
+        let setting = match **fault {
             ProviderFault::ForeignClass(_) | ProviderFault::BlankInClass(_) => CLASS,
             ProviderFault::Pattern(_) => PATTERN,
             ProviderFault::AllowedPath(_) => PATHS,
             _ => return None,
         };
-        Some(key_of(&self.provider, setting))
+        Some(key_of(provider, setting))
     }
 }
 
@@ -126,7 +85,7 @@ pub(super) fn resolve(
     properties: &Properties,
     key: &str,
     files: &mut ProviderFiles,
-) -> Result<Resolved, ProviderError> {
+) -> Result<Resolved, ConfigError> {
     let written = properties.get(key).unwrap_or_default();
     let (mut value, mut unresolved, mut copied) = (String::new(), Vec::new(), 0);
     for (index, placeholder) in placeholders(written).enumerate() {
@@ -151,7 +110,7 @@ pub(super) fn resolve(
 }
 
 /// Returns the faults in the settings of the declared providers. Kafka creates each of them, even if no value uses it.
-pub(super) fn declaration_errors(properties: &Properties) -> impl Iterator<Item = ProviderError> {
+pub(super) fn declaration_errors(properties: &Properties) -> impl Iterator<Item = ConfigError> {
     let mut seen = BTreeSet::new();
     let names = declared(properties).filter(move |name| seen.insert(*name));
 
@@ -161,8 +120,8 @@ pub(super) fn declaration_errors(properties: &Properties) -> impl Iterator<Item 
     })
 }
 
-fn error(key: &str, provider: &str, fault: ProviderFault) -> ProviderError {
-    ProviderError { key: key.to_owned(), provider: provider.to_owned(), fault: Box::new(fault) }
+fn error(key: &str, provider: &str, fault: ProviderFault) -> ConfigError {
+    ConfigError::Provider { key: key.to_owned(), provider: provider.to_owned(), fault: Box::new(fault) }
 }
 
 enum NoValue {
@@ -170,8 +129,8 @@ enum NoValue {
     Fails(ProviderFault),
 }
 
-fn unreadable(error: FileError) -> NoValue {
-    NoValue::Fails(ProviderFault::File(error))
+fn unreadable(UnreadableFile { path, fault }: UnreadableFile) -> NoValue {
+    NoValue::Fails(ProviderFault::File { path, fault })
 }
 
 fn declared(properties: &Properties) -> impl Iterator<Item = &str> {

@@ -3,7 +3,7 @@
 //! The text is UTF-8, unless a byte-order mark says UTF-16. Nothing is guessed. Properties files and the files of config providers do not
 //! come here, because they must mean what they mean to Kafka.
 
-use super::file::{FileError, FileFault, read_file};
+use super::file::{FileFault, UnreadableFile, read_file};
 use std::borrow::Cow;
 use std::path::Path;
 
@@ -52,7 +52,7 @@ impl<'a> SavedText<'a> {
 ///
 /// # Errors
 /// As [`read_file`], or the file has another encoding.
-pub fn read_text(path: &Path) -> Result<String, FileError> {
+pub fn read_text(path: &Path) -> Result<String, UnreadableFile> {
     let bytes = read_file(path)?;
     SavedText::decode(&bytes).exact().map(Cow::into_owned).map_err(|fault| fault.at(path))
 }

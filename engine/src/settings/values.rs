@@ -1,8 +1,9 @@
 //! The keys of one file with their lines and values. Each value is resolved at most once, so all its readers agree.
 
-use super::file::{FileError, FileFault, read_file};
+use super::error::ConfigError;
+use super::file::{FileFault, read_file};
 use super::provider_files::ProviderFiles;
-use super::providers::{self, ProviderError, Resolved};
+use super::providers::{self, Resolved};
 use super::remark::{self, Location, Mistake, Remark};
 use kraftlog_codecs::encoding::ForeignEncoding;
 use kraftlog_codecs::properties::{self, Properties};
@@ -31,7 +32,7 @@ struct Entry {
     line: Option<usize>,
     /// The last line before `line` that gives the key another value.
     overridden_line: Option<usize>,
-    resolved: OnceLock<Result<Resolved, ProviderError>>,
+    resolved: OnceLock<Result<Resolved, ConfigError>>,
 }
 
 impl Settings {
@@ -39,13 +40,13 @@ impl Settings {
     ///
     /// # Errors
     /// It cannot be read, is larger than 16 MiB, or has an invalid `\u` escape.
-    pub fn read(path: impl AsRef<Path>) -> Result<Settings, FileError> {
+    pub fn read(path: impl AsRef<Path>) -> Result<Settings, ConfigError> {
         let path = path.as_ref();
         Settings::parse(path, &read_file(path)?)
     }
 
     /// As [`read`](Settings::read), for the content of the file.
-    pub(crate) fn parse(path: &Path, bytes: &[u8]) -> Result<Settings, FileError> {
+    pub(crate) fn parse(path: &Path, bytes: &[u8]) -> Result<Settings, ConfigError> {
         let mut settings =
             Settings { path: Some(path.into()), encoding: ForeignEncoding::of(bytes), ..Settings::default() };
         for found in properties::entries(bytes) {
@@ -80,7 +81,7 @@ impl Settings {
     ///
     /// # Errors
     /// The value depends on a provider that fails, or that does not come with Kafka.
-    pub fn get(&self, key: &str) -> Result<Option<&str>, ProviderError> {
+    pub fn get(&self, key: &str) -> Result<Option<&str>, ConfigError> {
         Ok(self.resolved(key)?.map(|resolved| resolved.value.as_str()))
     }
 
@@ -88,7 +89,7 @@ impl Settings {
     ///
     /// # Errors
     /// The error of the first key that has one.
-    pub fn resolve<'k>(&self, keys: impl IntoIterator<Item = &'k str>) -> Result<Properties, ProviderError> {
+    pub fn resolve<'k>(&self, keys: impl IntoIterator<Item = &'k str>) -> Result<Properties, ConfigError> {
         keys.into_iter()
             .filter_map(|key| self.get(key).map(|value| Some((key, value?))).transpose())
             .collect()
@@ -139,13 +140,13 @@ impl Settings {
     }
 
     /// Creates every provider and resolves every value, as Kafka does when it starts, and returns the errors.
-    pub fn provider_errors(&self) -> Vec<ProviderError> {
+    pub fn provider_errors(&self) -> Vec<ConfigError> {
         let of_values = self.entries.keys().filter_map(|key| self.get(key).err());
         let of_values = of_values.filter(|error| error.provider_key().is_none());
         providers::declaration_errors(&self.written).chain(of_values).collect()
     }
 
-    fn resolved(&self, key: &str) -> Result<Option<&Resolved>, ProviderError> {
+    fn resolved(&self, key: &str) -> Result<Option<&Resolved>, ConfigError> {
         let Some(entry) = self.entries.get(key) else { return Ok(None) };
         entry
             .resolved

@@ -2,6 +2,7 @@
 
 use crate::values::hold::RetentionHold;
 use crate::values::ids::{NodeId, VoterSet};
+use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::batch::HEADER_BYTES;
 use std::num::NonZeroUsize;
 
@@ -159,23 +160,6 @@ impl Default for LogConfig {
     }
 }
 
-/// A value of [`LogConfig`] outside its limits.
-///
-/// [`ConfigError`](crate::node::ConfigError), in contrast, is about the `server.properties` of a node.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("option {option} is {given}, allowed is {lowest} to {highest}")]
-#[non_exhaustive]
-pub struct LogConfigError {
-    /// Name of the option.
-    pub option: &'static str,
-    /// The value given.
-    pub given: u64,
-    /// The smallest value allowed.
-    pub lowest: u64,
-    /// The largest value allowed.
-    pub highest: u64,
-}
-
 /// Positions and lengths have 31 bits in Kafka's files.
 pub const SEGMENT_BYTES_MAX: u64 = i32::MAX as u64;
 
@@ -201,7 +185,7 @@ impl LogConfig {
     }
 
     /// Checks all options against their limits.
-    pub(crate) fn check(&self) -> Result<(), LogConfigError> {
+    pub(crate) fn check(&self) -> Result<(), OpenError> {
         let bytes_max = SEGMENT_BYTES_MAX;
         let batch = self.batch_bytes_max as u64;
         for (option, given, lowest, highest) in [
@@ -216,7 +200,7 @@ impl LogConfig {
             ("preallocation", self.preallocation.bytes(), 0, bytes_max),
         ] {
             if !(lowest..=highest).contains(&given) {
-                return Err(LogConfigError { option, given, lowest, highest });
+                return Err(OpenError::Config { option, given, lowest, highest });
             }
         }
         Ok(())

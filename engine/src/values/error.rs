@@ -1,9 +1,9 @@
 //! What the errors of this crate share: [`ErrorKind`] tells the caller what to do, and [`Fenced`] has the first failure
 //! after which nothing more was written.
 //!
-//! Each operation has its own enum, in `values/outcome/`, in `values/snapshot/`, or beside the operation.
+//! The enums are in `values/outcome/`, in `values/snapshot/`, or in the folder of their layer.
 
-use kraftlog_io::{IoError, IoErrorKind};
+use kraftlog_io::{BackendError, IoError, IoErrorKind, LockError};
 
 /// What a caller can do about an error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -56,6 +56,18 @@ pub fn io_kind(error: &IoError) -> ErrorKind {
         // For example, a file that is mounted by itself cannot be replaced.
         _ if error.cause.kind() == std::io::ErrorKind::ResourceBusy => ErrorKind::Refused,
         _ => ErrorKind::Corrupt,
+    }
+}
+
+pub(crate) fn lock_kind(error: &LockError) -> ErrorKind {
+    if let LockError::Io(cause) = error { io_kind(cause) } else { ErrorKind::Locked }
+}
+
+pub(crate) fn backend_kind(error: &BackendError) -> ErrorKind {
+    match error {
+        BackendError::Io(cause) => io_kind(cause),
+        _ if error.is_shortage() => ErrorKind::Retry,
+        _ => ErrorKind::Unsupported,
     }
 }
 

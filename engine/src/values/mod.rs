@@ -5,6 +5,7 @@
 pub(crate) mod config;
 pub(crate) mod conflict;
 pub(crate) mod election;
+pub(crate) mod engine_error;
 pub(crate) mod error;
 pub(crate) mod hold;
 pub(crate) mod ids;

@@ -6,13 +6,13 @@
 use crate::error::{ControllerFault, ObserveError};
 use crate::protocol::{CopyState, Event, Operation};
 use crate::wire::Replica;
-use kraftlog_core::bare_log::{AppendError, DeleteError, FetchError, FetchOutcome, Isolation, TruncateError};
+use kraftlog_core::bare_log::{AppendError, FetchOutcome, Isolation, LogError};
 use kraftlog_core::codecs::batch::{BatchHeader, Batches};
 use kraftlog_core::codecs::uuid::Uuid;
-use kraftlog_core::control::ControlError;
+use kraftlog_core::control::ControlFault;
 use kraftlog_core::image::Image;
 use kraftlog_core::node::Node;
-use kraftlog_core::snapshot::{SnapshotBytes, SnapshotReceiveError, SnapshotReceiver, SnapshotWriteError};
+use kraftlog_core::snapshot::{SnapshotBytes, SnapshotError, SnapshotReceiver};
 use kraftlog_core::{EpochEnd, ErrorKind, FetchAnswer, Leader, LogConfig, MetadataLog, Offset, OpenReport};
 use std::sync::Arc;
 
@@ -103,7 +103,7 @@ impl MetadataCopy {
         }
         match self.log.clean().await {
             // The loader can meet a conflict meanwhile.
-            Ok(_) | Err(DeleteError::Conflict(_)) => Ok(()),
+            Ok(_) | Err(LogError::Conflict(_)) => Ok(()),
             Err(cause) => Err(ObserveError::storage(cause.kind(), cause)),
         }
     }
@@ -138,7 +138,7 @@ impl MetadataCopy {
             _ => {}
         }
         let outcome = match (self.log.apply_fetch(leader, asked, answer.clone()).await, answer) {
-            (Err(FetchError::Append(error)), FetchAnswer::Records { bytes, high_watermark }) => {
+            (Err(LogError::Append(error)), FetchAnswer::Records { bytes, high_watermark }) => {
                 let good =
                     good_bytes(&error, &bytes).filter(|good| *good > 0).ok_or_else(|| refused(error))?;
                 self.log
@@ -193,7 +193,7 @@ fn good_bytes(error: &AppendError, bytes: &[u8]) -> Option<usize> {
     match error {
         AppendError::BadBatch { position, .. } => Some(*position),
         AppendError::BadControl(
-            ControlError::Undecodable { offset, .. } | ControlError::UnsupportedKRaftVersion { offset, .. },
+            ControlFault::Undecodable { offset, .. } | ControlFault::UnsupportedKRaftVersion { offset, .. },
         ) => {
             let batches = Batches::new(bytes).map_while(|(_, batch)| batch.ok());
             Some(
@@ -212,19 +212,20 @@ fn failed(kind: ErrorKind, cause: impl std::error::Error + Send + Sync + 'static
 }
 
 /// Tells a failure of the disk from an answer that does not fit the log.
-fn refused(cause: impl Into<FetchError>) -> Event {
+fn refused(cause: impl Into<LogError>) -> Event {
     let cause = cause.into();
     let is_of_disk = matches!(cause.kind(), ErrorKind::Retry | ErrorKind::Fenced)
         || matches!(
             cause,
-            FetchError::Append(AppendError::Io(_))
-                | FetchError::Truncate(TruncateError::Io(_) | TruncateError::Damaged(_))
-                | FetchError::Snapshot(SnapshotReceiveError::Write(SnapshotWriteError::Io(_)))
+            LogError::Append(AppendError::Io(_))
+                | LogError::NotTruncated(_)
+                | LogError::Damaged(_)
+                | LogError::Snapshot(SnapshotError::Io(_))
         );
     if is_of_disk {
         failed(cause.kind(), cause)
-    } else if let FetchError::Append(AppendError::BadControl(
-        newer @ ControlError::UnsupportedKRaftVersion { .. },
+    } else if let LogError::Append(AppendError::BadControl(
+        newer @ ControlFault::UnsupportedKRaftVersion { .. },
     )) = cause
     {
         Event::ControllerFailed(ControllerFault::Newer(Arc::new(newer)))

@@ -7,7 +7,7 @@
 use crate::directory::{SMALL_FILE_BYTES_MAX, io_failed};
 use crate::error::ObserveError;
 use bytes::BytesMut;
-use kraftlog_core::bare_log::{Isolation, ReadError};
+use kraftlog_core::bare_log::{Isolation, LogError};
 use kraftlog_core::codecs::names::{self, META_PROPERTIES, METADATA_PARTITION_DIR, QUORUM_STATE};
 use kraftlog_core::io::access::{FILE_MODE, RECORDS_MODE, SNAPSHOT_MODE};
 use kraftlog_core::io::{Disk, EntryKind, IoError, IoErrorKind, OpenHow, atomic, disk};
@@ -140,7 +140,7 @@ async fn write_segment(
     let (mut next, mut position) = (base, 0);
     while next < log.durable_end() && position < SEGMENT_BYTES {
         let read = log.read(next, Isolation::Uncommitted, CHUNK_BYTES).await.map_err(|cause| {
-            let was_cleaned = matches!(cause, ReadError::OutOfRange { .. });
+            let was_cleaned = matches!(cause, LogError::OutOfRange { .. });
             ObserveError::storage(if was_cleaned { ErrorKind::Retry } else { cause.kind() }, cause)
         })?;
         file.write_at(position, vec![read.bytes.clone()]).await.map_err(io_failed)?;

@@ -6,13 +6,10 @@ use jni::errors::ErrorPolicy;
 use jni::strings::JNIString;
 use jni::{Env, EnvUnowned};
 use kraftlog_core::ErrorKind;
-use kraftlog_core::bare_log::{
-    AppendError, CloseError, DeleteError, DirError, EpochError, OpenError, QuorumWriteError, ReadError,
-    TruncateError, WaitError,
-};
+use kraftlog_core::bare_log::{AppendError, ElectionError, LogError, OpenError};
 use kraftlog_core::codecs::quorum::QuorumStateError;
 use kraftlog_core::io::LockError;
-use kraftlog_core::snapshot::{SnapshotError, SnapshotReceiveError, SnapshotWriteError};
+use kraftlog_core::snapshot::SnapshotError;
 use std::any::Any;
 use std::error::Error;
 
@@ -76,10 +73,10 @@ impl From<AppendError> for Exception {
     }
 }
 
-impl From<ReadError> for Exception {
-    fn from(error: ReadError) -> Exception {
+impl From<LogError> for Exception {
+    fn from(error: LogError) -> Exception {
         match error {
-            ReadError::OutOfRange { .. } => Exception::new(OUT_OF_RANGE, &error),
+            LogError::OutOfRange { .. } => Exception::new(OUT_OF_RANGE, &error),
             _ => Exception::of_kind(error.kind(), &error),
         }
     }
@@ -105,9 +102,8 @@ macro_rules! thrown_as_illegal_state {
     )*};
 }
 
-thrown_by_kind!(DeleteError, EpochError, QuorumWriteError, TruncateError);
-thrown_by_kind!(SnapshotError, SnapshotReceiveError, SnapshotWriteError);
-thrown_as_illegal_state!(CloseError, DirError, LockError, OpenError, QuorumStateError, WaitError);
+thrown_by_kind!(ElectionError, SnapshotError);
+thrown_as_illegal_state!(LockError, OpenError, QuorumStateError);
 thrown_as_illegal_state!(jni::errors::Error, std::io::Error, std::num::TryFromIntError);
 
 struct Throw;

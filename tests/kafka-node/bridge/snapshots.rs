@@ -7,9 +7,7 @@ use crate::records::long_array;
 use jni::objects::{JByteArray, JClass, JLongArray};
 use jni::{Env, EnvUnowned, jni_mangle};
 use kraftlog_core::io::rt::block_on;
-use kraftlog_core::snapshot::{
-    SnapshotError, SnapshotReceiveError, SnapshotReceiver, SnapshotWriteError, SnapshotWriter,
-};
+use kraftlog_core::snapshot::{SnapshotError, SnapshotReceiver, SnapshotWriter};
 use kraftlog_core::{Epoch, Leader, NodeId, SnapshotId};
 use parking_lot::Mutex;
 
@@ -108,7 +106,7 @@ pub fn store_snapshot(
     let leader = Leader { node: NodeId(leader), epoch: Epoch(leader_epoch) };
 
     call(env, |_| match block_on(log_of(log).store_snapshot(id, leader)) {
-        Err(SnapshotReceiveError::Write(SnapshotWriteError::AlreadyKnown { .. })) => Ok(NO_HANDLE),
+        Err(SnapshotError::AlreadyKnown { .. }) => Ok(NO_HANDLE),
         receiver => Ok(UNFINISHED.add(Mutex::new(Unfinished::Received(receiver?)))),
     })
 }
@@ -166,9 +164,9 @@ pub fn clean(env: EnvUnowned<'_>, _: JClass<'_>, log: i64) -> i64 {
 }
 
 /// `None` if the log has this snapshot or a newer one. That is normal for a node that receives one while it writes its own.
-fn if_needed<T>(result: std::result::Result<T, SnapshotWriteError>) -> Result<Option<T>> {
+fn if_needed<T>(result: std::result::Result<T, SnapshotError>) -> Result<Option<T>> {
     match result {
-        Err(SnapshotWriteError::AlreadyKnown { .. } | SnapshotWriteError::Outdated { .. }) => Ok(None),
+        Err(SnapshotError::AlreadyKnown { .. } | SnapshotError::Outdated { .. }) => Ok(None),
         result => Ok(Some(result?)),
     }
 }

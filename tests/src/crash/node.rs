@@ -4,10 +4,8 @@
 use super::check::{self, Wrong};
 use super::expect::{Expect, Outcome, Snapshot};
 use super::{batch, part_dir};
-use kraftlog::bare_log::{Ticket, TruncateError};
-use kraftlog::snapshot::{
-    Head, SnapshotBytes, SnapshotEncoder, SnapshotError, SnapshotReceiveError, SnapshotReceiver,
-};
+use kraftlog::bare_log::{LogError, Ticket};
+use kraftlog::snapshot::{Head, SnapshotBytes, SnapshotEncoder, SnapshotError, SnapshotReceiver};
 use kraftlog::{Epoch, ErrorKind, Leader, LogConfig, MetadataLog, NodeId, Offset, Preallocation, SnapshotId};
 use kraftlog_codecs::batch::{BatchHeader, patch_offset_and_epoch};
 use kraftlog_codecs::quorum::{QuorumState, VersionData, Vote};
@@ -389,7 +387,7 @@ impl Node {
             }
             Ok(found) => Err(Ended::Wrong(format!("a truncation to offset {to} ended at {found}"))),
             // Nothing was changed.
-            Err(TruncateError::Committed { .. }) => {
+            Err(LogError::Committed { .. }) => {
                 self.change(|expect| *expect = before);
                 Ok(())
             }
@@ -420,8 +418,7 @@ impl Node {
             return Ok(());
         }
         let file = snapshot_file(id);
-        let failed =
-            |error: &SnapshotReceiveError| Ended::Failed(format!("receive: {}", check::chain(error)));
+        let failed = |error: &SnapshotError| Ended::Failed(format!("receive: {}", check::chain(error)));
         let receiver =
             received(&log, id, &file, self.highest_epoch()).await.map_err(|error| failed(&error))?;
         let before = self.change(|expect| match is_ahead {
@@ -489,7 +486,7 @@ async fn received(
     id: SnapshotId,
     file: &[u8],
     epoch: Epoch,
-) -> Result<SnapshotReceiver, SnapshotReceiveError> {
+) -> Result<SnapshotReceiver, SnapshotError> {
     let leader = Leader { node: NodeId(9), epoch };
     let mut receiver = log.store_snapshot(id, leader).await?;
     for (at, part) in [(0, &file[..700]), (700, &file[700..])] {

@@ -2,7 +2,7 @@
 
 use super::snapshots::snapshot_file;
 use super::{append_from_leader, batch};
-use kraftlog::snapshot::{SnapshotBytes, SnapshotReceiveError, SnapshotReceiver, StoredSnapshot};
+use kraftlog::snapshot::{SnapshotBytes, SnapshotError, SnapshotReceiver, StoredSnapshot};
 use kraftlog::{Epoch, EpochEnd, Leader, MetadataLog, NodeId, SnapshotId};
 
 pub fn id(end_offset: i64, epoch: i32) -> SnapshotId {
@@ -31,7 +31,7 @@ pub async fn begin(
     log: &MetadataLog,
     id: SnapshotId,
     file: &[u8],
-) -> Result<SnapshotReceiver, SnapshotReceiveError> {
+) -> Result<SnapshotReceiver, SnapshotError> {
     let mut receiver = log.store_snapshot(id, leader(9)).await?;
     for part in parts(id, file) {
         receiver.write(leader(9), part).await?;
@@ -44,7 +44,7 @@ pub async fn receive(
     log: &MetadataLog,
     id: SnapshotId,
     file: &[u8],
-) -> Result<StoredSnapshot, SnapshotReceiveError> {
+) -> Result<StoredSnapshot, SnapshotError> {
     begin(log, id, file).await?.finish().await
 }
 

@@ -2,7 +2,7 @@
 
 use super::answer::answer;
 use super::{Way, chain};
-use kraftlog::bare_log::{DirError, MetadataDir, OpenError};
+use kraftlog::bare_log::{MetadataDir, OpenError};
 use kraftlog::{LogConfig, MetadataLog, OpenReport};
 use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
 use kraftlog_io::{BackendReport, Disk, Rt};
@@ -178,7 +178,7 @@ impl Place {
 
     // ---- the log
 
-    pub fn try_lock(&self) -> Result<MetadataDir, DirError> {
+    pub fn try_lock(&self) -> Result<MetadataDir, OpenError> {
         self.run(MetadataDir::with_rt(&self.dir, Arc::clone(&self.rt), self.backend.clone()))
     }
 

@@ -2,7 +2,7 @@
 
 use super::wait;
 use crate::support::{Place, voters};
-use kraftlog::snapshot::{Head, SnapshotEncoder, SnapshotWriteError};
+use kraftlog::snapshot::{Head, SnapshotEncoder, SnapshotError};
 use kraftlog::{Epoch, MetadataLog, Offset, SnapshotId};
 
 /// A record that contains a number: a FeatureLevelRecord for the feature "f" with that level.
@@ -53,7 +53,7 @@ pub async fn commit_and_snapshot(log: &MetadataLog, id: SnapshotId) {
 }
 
 /// Writes a snapshot with one record.
-pub fn write_snapshot(log: &MetadataLog, id: SnapshotId) -> Result<(), SnapshotWriteError> {
+pub fn write_snapshot(log: &MetadataLog, id: SnapshotId) -> Result<(), SnapshotError> {
     let mut writer = log.create_snapshot_blocking(id)?;
     writer.append_blocking(&[numbered(1)])?;
     writer.freeze_blocking().map(drop)

@@ -58,7 +58,7 @@ const LAYERS: [(&str, &[&str]); 9] = [
             "node",
             "format",
             "loader",
-            "error",
+            "conversions",
             "alone",
             "quorum",
             "prelude",

@@ -9,7 +9,7 @@ use super::acknowledged::record;
 use super::{chain, open};
 use kraftlog::codecs::quorum::{QuorumState, VersionData};
 use kraftlog::io::rt::block_on;
-use kraftlog::snapshot::SnapshotWriteError;
+use kraftlog::snapshot::SnapshotError;
 use kraftlog::{Epoch, ErrorKind, MetadataLog, SnapshotId};
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -129,6 +129,6 @@ fn freeze(log: &MetadataLog, epoch: Epoch, round: u32) {
     say(&format!("frozen {} {}", id.end_offset, id.epoch));
 }
 
-fn failed(id: SnapshotId, error: &SnapshotWriteError) {
+fn failed(id: SnapshotId, error: &SnapshotError) {
     panic!("checkpoint {id} was not written: {}", chain(error));
 }

@@ -2,7 +2,7 @@
 //!
 //! The files hold passwords, so no text of this module repeats a line.
 
-use kraftlog_core::settings::{FileError, read_text};
+use kraftlog_core::settings::{UnreadableFile, read_text};
 use std::ffi::OsString;
 
 /// Largest number of suspect lines that are reported.
@@ -18,7 +18,7 @@ pub(crate) struct Arguments {
 
 impl Arguments {
     /// Reads the files, if `with_files`. Empty lines are skipped.
-    pub(super) fn new(typed: Vec<OsString>, with_files: bool) -> Result<Arguments, FileError> {
+    pub(super) fn new(typed: Vec<OsString>, with_files: bool) -> Result<Arguments, UnreadableFile> {
         let mut values = Vec::new();
         let mut origins = Vec::new();
         for (position, arg) in typed.iter().enumerate() {

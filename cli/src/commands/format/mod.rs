@@ -131,7 +131,7 @@ fn request(args: &FormatArgs) -> Result<FormatRequest, Failure> {
 fn refused(error: &FormatError) -> Failure {
     let text = match error {
         // These are texts of Kafka. Print them without causes.
-        FormatError::Scram(_) | FormatError::InitialControllers(_) | FormatError::Identity(_) => {
+        FormatError::Scram { .. } | FormatError::InitialControllers { .. } | FormatError::Identity(_) => {
             error.to_string()
         }
         _ => chain(error),
@@ -141,10 +141,10 @@ fn refused(error: &FormatError) -> Failure {
 
 fn refused_value<'a>(error: &FormatError, args: &'a FormatArgs) -> Option<&'a String> {
     match error {
-        FormatError::Scram(error) => args.add_scram.get(error.argument - 1),
+        FormatError::Scram { argument, .. } => args.add_scram.get(argument - 1),
         FormatError::InvalidClusterId { .. } => Some(&args.cluster_id),
         FormatError::UnknownReleaseVersion { .. } => args.release_version.as_ref(),
-        FormatError::InitialControllers(_) => args.initial_controllers.as_ref(),
+        FormatError::InitialControllers { .. } => args.initial_controllers.as_ref(),
         _ => None,
     }
 }

@@ -9,7 +9,7 @@
 //! The encoder keeps one incomplete batch in memory, returns complete ones, and does no I/O.
 
 use crate::values::ids::{Epoch, VoterSet};
-use crate::values::snapshot::write_error::EncodeRefusal;
+use crate::values::snapshot::encode_refusal::EncodeRefusal;
 use kraftlog_codecs::batch::{
     Attributes, BATCH_BYTES_MAX, BatchBuilder, BatchHeader, BatchOptions, CRC_FROM, HEADER_BYTES,
     LENGTH_OVERHEAD, patch_offset_and_epoch,

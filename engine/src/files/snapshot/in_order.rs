@@ -8,7 +8,8 @@
 use crate::files::snapshot::batches::READ_BYTES;
 use crate::files::snapshot::complete::{FRONT_BYTES, FileCheck, check_crc};
 use crate::sync::Mutex;
-use crate::values::snapshot::fault::{SnapshotError, SnapshotFault};
+use crate::values::snapshot::error::SnapshotError;
+use crate::values::snapshot::fault::SnapshotFault;
 use crate::values::snapshot::head::SnapshotHead;
 use bytes::BytesMut;
 use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batch, BatchHeader, CRC_FROM, HEADER_BYTES};
@@ -140,7 +141,7 @@ impl<S, T> InOrder<S, T> {
 
     /// Each worker ends after its current batch.
     pub(crate) fn cancel(&self) {
-        self.queue.lock().stopped.get_or_insert(Err(SnapshotError::Closed));
+        self.queue.lock().stopped.get_or_insert(Err(SnapshotError::ClosedDuringRead));
     }
 
     /// Returns the state after all workers have ended. The error is the first fault in the file, unless `join` has stopped before it.
@@ -149,7 +150,9 @@ impl<S, T> InOrder<S, T> {
         match queue.stopped.take() {
             Some(stopped) => stopped?,
             // A lane has panicked with a batch. That ends the log, which has the cause.
-            None if queue.joined < self.outline.found.ends.len() => return Err(SnapshotError::Closed),
+            None if queue.joined < self.outline.found.ends.len() => {
+                return Err(SnapshotError::ClosedDuringRead);
+            }
             None => self.outline.end.clone()?,
         }
         Ok(queue.state.take().expect("`finish` is called once"))

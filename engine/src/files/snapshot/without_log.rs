@@ -3,7 +3,8 @@
 use crate::files::snapshot::batches::{Batches, Next};
 use crate::files::snapshot::complete::SnapshotSummary;
 use crate::files::snapshot::inspect;
-use crate::values::snapshot::fault::{SnapshotError, SnapshotFault};
+use crate::values::snapshot::error::SnapshotError;
+use crate::values::snapshot::fault::SnapshotFault;
 use crate::values::snapshot::head::SnapshotHead;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_io::{Disk, IoError, Op, OpenHow};

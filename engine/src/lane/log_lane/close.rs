@@ -5,13 +5,14 @@
 //! between leaves a log that was not closed.
 
 use crate::lane::shared::state::LogLane;
-use crate::values::outcome::close::{CloseError, CloseReport};
+use crate::values::outcome::close::CloseReport;
+use crate::values::outcome::log_error::LogError;
 use crate::values::target::target;
 use kraftlog_io::IoError;
 
 impl LogLane {
     /// The steps of close, at the end of the lane.
-    pub(crate) async fn close(&mut self) -> Result<CloseReport, CloseError> {
+    pub(crate) async fn close(&mut self) -> Result<CloseReport, LogError> {
         let written = self.shared.contents.with(|contents| contents.active().bytes);
         let trimmed = self.trim(written).await;
         let left = if trimmed.is_ok() { self.write_small_files().await } else { Ok(()) };
@@ -19,9 +20,9 @@ impl LogLane {
         // Also after a failure: a program that has put an old segment back may have put an old vote back, too.
         self.fence_if_vote_is_lost().await;
         if let Some(fenced) = self.shared.fenced() {
-            return Err(CloseError::Fenced(fenced.clone()));
+            return Err(LogError::Fenced(fenced.clone()));
         }
-        trimmed.map_err(CloseError::Io)?;
+        trimmed.map_err(LogError::NotTrimmed)?;
 
         tracing::info!(target: target!(), path = %self.shared.part_dir.display(), clean = left.is_ok(), "log closed");
         Ok(CloseReport {

@@ -5,24 +5,24 @@ use crate::lane::shared::ops::BeginEpochOp;
 use crate::lane::shared::order::Leading;
 use crate::lane::shared::state::{LogLane, Spare};
 use crate::values::ids::Epoch;
-use crate::values::outcome::epoch::EpochError;
+use crate::values::outcome::election_error::ElectionError;
 use crate::values::target::target;
 use kraftlog_codecs::{epochs as epochs_file, names};
 use kraftlog_io::IoError;
 
 impl LogLane {
     /// Begins an epoch as leader, on disk and in memory.
-    pub(crate) async fn begin_epoch(&mut self, op: &BeginEpochOp) -> Result<(), EpochError> {
+    pub(crate) async fn begin_epoch(&mut self, op: &BeginEpochOp) -> Result<(), ElectionError> {
         let begun = self.write_begun(op).await;
         let (end, written) = self.written_end();
         let pending = &self.pending;
         let begun = self.shared.log_queue.with(|order, waiting| match begun {
             // A batch of a newer leader was queued in the meantime.
             Ok(()) if order.last_epoch > op.epoch => {
-                Err(EpochError::NotAbove { given: op.epoch, last: order.last_epoch })
+                Err(ElectionError::NotAbove { given: op.epoch, last: order.last_epoch })
             }
             Ok(()) if order.turn != op.turn || order.has_passed(op.epoch) => {
-                Err(EpochError::Ended { given: op.epoch })
+                Err(ElectionError::Ended { given: op.epoch })
             }
             Ok(()) => {
                 // What is queued is of an older epoch, and comes before it.
@@ -41,22 +41,22 @@ impl LogLane {
         begun
     }
 
-    async fn write_begun(&mut self, op: &BeginEpochOp) -> Result<(), EpochError> {
+    async fn write_begun(&mut self, op: &BeginEpochOp) -> Result<(), ElectionError> {
         self.fence_if_segment_changed().await.map_err(|cause| self.not_begun(cause))?;
         if let Some(led) = self.vote.led_before()
             && op.epoch <= led
         {
-            return Err(EpochError::LedBefore { given: op.epoch, led });
+            return Err(ElectionError::LedBefore { given: op.epoch, led });
         }
         if op.epoch <= op.last {
-            return Err(EpochError::NotAbove { given: op.epoch, last: op.last });
+            return Err(ElectionError::NotAbove { given: op.epoch, last: op.last });
         }
         self.vote.check_leadership(op.epoch)?;
         if self.vote.state().is_some_and(|state| Epoch(state.leader_epoch) > op.epoch) {
-            return Err(EpochError::Ended { given: op.epoch });
+            return Err(ElectionError::Ended { given: op.epoch });
         }
         if let Some(leader) = self.vote.other_leader_of(op.epoch) {
-            return Err(EpochError::HasLeader { given: op.epoch, leader });
+            return Err(ElectionError::HasLeader { given: op.epoch, leader });
         }
 
         let epochs = self.shared.contents.with(|contents| {
@@ -81,7 +81,7 @@ impl LogLane {
         Ok(())
     }
 
-    fn not_begun(&self, cause: IoError) -> EpochError {
-        self.shared.fenced_or(EpochError::Io(cause))
+    fn not_begun(&self, cause: IoError) -> ElectionError {
+        self.shared.fenced_or(ElectionError::EpochNotWritten(cause))
     }
 }

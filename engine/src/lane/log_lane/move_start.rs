@@ -8,25 +8,25 @@ use crate::contents::removal::{Removed, move_start};
 use crate::lane::shared::ops::Lend;
 use crate::lane::shared::state::{LogLane, Spare};
 use crate::values::ids::SnapshotId;
-use crate::values::outcome::delete::DeleteError;
+use crate::values::outcome::log_error::LogError;
 use kraftlog_io::{IoError, IoErrorKind};
 
 impl LogLane {
     /// Moves the log start to the end of a snapshot. Returns what can be removed from the disk.
-    pub(crate) async fn move_start(&mut self, id: SnapshotId) -> Result<Removed, DeleteError> {
+    pub(crate) async fn move_start(&mut self, id: SnapshotId) -> Result<Removed, LogError> {
         if let Some(fenced) = self.shared.fenced() {
-            return Err(DeleteError::Fenced(fenced.clone()));
+            return Err(LogError::Fenced(fenced.clone()));
         }
         // It may have been reported since the call.
         if let Some(conflict) = self.shared.conflict.get() {
-            return Err(DeleteError::Conflict(conflict.clone()));
+            return Err(LogError::Conflict(conflict.clone()));
         }
         if let Err(cause) = self.fence_if_segment_changed().await {
-            return Err(self.shared.fenced_or(DeleteError::Io(cause)));
+            return Err(self.shared.fenced_or(LogError::NotCleaned(cause)));
         }
         self.roll_for_space(id).await;
         if let Some(fenced) = self.shared.fenced() {
-            return Err(DeleteError::Fenced(fenced.clone()));
+            return Err(LogError::Fenced(fenced.clone()));
         }
 
         let snapshots = &self.shared.snapshots;
@@ -40,7 +40,7 @@ impl LogLane {
             self.record_start().await;
         }
         // The records are not removed if a sync failed.
-        self.shared.fenced().map_or(Ok(removed), |fenced| Err(DeleteError::Fenced(fenced.clone())))
+        self.shared.fenced().map_or(Ok(removed), |fenced| Err(LogError::Fenced(fenced.clone())))
     }
 
     /// A log that is alone gives up its last segment, too, if all its records go and the disk is nearly full.

@@ -2,13 +2,13 @@
 
 use crate::contents::vote::{Forgotten, NEW_VOTER_FILE, NewVoterMark};
 use crate::lane::shared::state::LogLane;
-use crate::values::outcome::vote::QuorumWriteError;
+use crate::values::outcome::election_error::ElectionError;
 use kraftlog_io::IoError;
 use kraftlog_io::disk::remove_if_exists;
 
 impl LogLane {
     /// The change is durable on return.
-    pub(crate) async fn mark_new_voter(&mut self, mark: NewVoterMark) -> Result<(), QuorumWriteError> {
+    pub(crate) async fn mark_new_voter(&mut self, mark: NewVoterMark) -> Result<(), ElectionError> {
         let old = self.shared.log_queue.with(|order, _| order.new_voter_mark);
         let has_epoch = self.vote.state().is_some_and(|state| state.leader_epoch > 0);
         let new = match mark {

@@ -38,8 +38,7 @@ use crate::lane::shared::snapshots::check_is_newer;
 use crate::lane::shared::state::LogLane;
 use crate::values::error::reason;
 use crate::values::ids::{Offset, SnapshotId};
-use crate::values::snapshot::receive_error::SnapshotReceiveError;
-use crate::values::snapshot::write_error::SnapshotWriteError;
+use crate::values::snapshot::error::SnapshotError;
 use crate::values::target::target;
 use kraftlog_io::IoError;
 use kraftlog_io::disk::remove_if_exists;
@@ -66,7 +65,7 @@ impl LogLane {
         &mut self,
         snapshot: &VerifiedSnapshot,
         hold: &mut Option<Hold>,
-    ) -> Result<bool, SnapshotReceiveError> {
+    ) -> Result<bool, SnapshotError> {
         if let Some(fenced) = self.shared.fenced() {
             return Err(fenced.clone().into());
         }
@@ -95,9 +94,9 @@ impl LogLane {
     }
 
     /// As [`belongs`], for a snapshot that the log lists.
-    fn check_latest(&self, id: SnapshotId) -> Result<Belongs, SnapshotReceiveError> {
+    fn check_latest(&self, id: SnapshotId) -> Result<Belongs, SnapshotError> {
         if let Some(leading) = self.shared.log_queue.with(|order, _| order.leading) {
-            return Err(SnapshotReceiveError::IsLeader { epoch: leading.epoch });
+            return Err(SnapshotError::IsLeader { epoch: leading.epoch });
         }
         self.shared.contents.with(|contents| {
             let is_latest = contents.snapshots().latest() == Some(id);
@@ -106,7 +105,7 @@ impl LogLane {
             }
             let committed = contents.lowest_end();
             if id.end_offset < committed {
-                Err(SnapshotReceiveError::Committed { id, committed })
+                Err(SnapshotError::Committed { id, committed })
             } else {
                 Ok(Belongs::AheadOfLog)
             }
@@ -114,18 +113,18 @@ impl LogLane {
     }
 
     /// A log cannot start inside of a batch, as it would when the records before the snapshot's end are removed.
-    async fn check_end(&mut self, id: SnapshotId) -> Result<(), SnapshotReceiveError> {
+    async fn check_end(&mut self, id: SnapshotId) -> Result<(), SnapshotError> {
         if id.end_offset == self.shared.contents.view().start {
             return Ok(());
         }
         let found = self.find_end(id.end_offset).await;
-        let found = found.map_err(|cause| SnapshotWriteError::Read { id, cause: Box::new(cause) })?;
+        let found = found.map_err(|cause| cause.before_snapshot(id))?;
         let batch = found.offset;
-        if batch < id.end_offset { Err(SnapshotReceiveError::InsideBatch { id, batch }) } else { Ok(()) }
+        if batch < id.end_offset { Err(SnapshotError::InsideBatch { id, batch }) } else { Ok(()) }
     }
 
     /// Publishes a snapshot whose records the log has.
-    async fn store(&mut self, snapshot: &VerifiedSnapshot) -> Result<(), SnapshotReceiveError> {
+    async fn store(&mut self, snapshot: &VerifiedSnapshot) -> Result<(), SnapshotError> {
         let Some((part, _)) = &snapshot.received else { return Ok(()) };
         let published = publish(&*self.disk, &self.shared.part_dir, part).await;
         published.map_err(|cause| self.failed_to_install(cause))?;
@@ -140,14 +139,14 @@ impl LogLane {
         Ok(())
     }
 
-    async fn replace_log(&mut self, snapshot: &VerifiedSnapshot) -> Result<(), SnapshotReceiveError> {
+    async fn replace_log(&mut self, snapshot: &VerifiedSnapshot) -> Result<(), SnapshotError> {
         let (id, was) = (snapshot.id, self.shared.contents.view());
         let spare = self.active.spare_handles(&*self.disk).await;
         let spare = spare.map_err(|cause| self.failed_to_install(cause))?;
         // From now on, no record becomes committed that the snapshot does not contain.
         let end = id.end_offset.min(was.end);
         let prepared = self.shared.contents.change_quietly(|contents| contents.prepare_truncation(end));
-        prepared.map_err(|committed| SnapshotReceiveError::Committed { id, committed })?;
+        prepared.map_err(|committed| SnapshotError::Committed { id, committed })?;
         if let Err(cause) = self.publish_with_intent(snapshot).await {
             self.shared.contents.change_quietly(|contents| contents.keep_end());
             return Err(self.failed_to_install(cause));
@@ -223,7 +222,7 @@ impl LogLane {
     }
 
     /// The error for a step that failed. A failed sync fences the log.
-    fn failed_to_install(&self, cause: IoError) -> SnapshotReceiveError {
+    fn failed_to_install(&self, cause: IoError) -> SnapshotError {
         self.fence_if_unknown(&cause);
         match self.shared.fenced() {
             Some(fenced) => fenced.clone().into(),

@@ -23,8 +23,8 @@ use crate::recover::read::index_files::IndexFiles;
 use crate::values::error::reason;
 use crate::values::ids::Offset;
 use crate::values::outcome::append::AppendError;
-use crate::values::outcome::read::{ReadError, Wanted};
-use crate::values::outcome::truncate::TruncateError;
+use crate::values::outcome::log_error::LogError;
+use crate::values::outcome::read::Wanted;
 use crate::values::target::target;
 use kraftlog_codecs::names;
 use kraftlog_io::{IoError, OpenHow};
@@ -65,7 +65,7 @@ impl LogLane {
         &mut self,
         to: TruncateTo,
         asked: Option<Asked>,
-    ) -> Result<Offset, TruncateError> {
+    ) -> Result<Offset, LogError> {
         let truncated = self.truncate(to, asked).await;
         self.continue_at_end(|order| order.holds -= 1);
         self.shared.contents.wake_all();
@@ -89,13 +89,13 @@ impl LogLane {
         skip_all,
         fields(was, end)
     )]
-    async fn truncate(&mut self, to: TruncateTo, asked: Option<Asked>) -> Result<Offset, TruncateError> {
+    async fn truncate(&mut self, to: TruncateTo, asked: Option<Asked>) -> Result<Offset, LogError> {
         if let Some(fenced) = self.shared.fenced() {
-            return Err(TruncateError::Fenced(fenced.clone()));
+            return Err(LogError::Fenced(fenced.clone()));
         }
         // An epoch may have begun since the call.
         if let Some(leading) = self.shared.log_queue.with(|order, _| order.leading) {
-            return Err(TruncateError::IsLeader { epoch: leading.epoch });
+            return Err(LogError::IsLeader { epoch: leading.epoch });
         }
         if let Some(asked) = asked {
             self.check_asked(asked)?;
@@ -118,13 +118,13 @@ impl LogLane {
         // The times of the records that stay are read from the file.
         self.write_index_entries().await.map_err(|cause| self.not_truncated(cause))?;
         let to = self.find_end(wanted).await.map_err(|cause| match cause {
-            ReadError::Io(cause) => TruncateError::Io(cause),
-            damaged => TruncateError::Damaged(damaged),
+            LogError::Io(cause) => LogError::NotTruncated(cause),
+            damaged => LogError::Damaged(Box::new(damaged)),
         })?;
         span.record("end", to.offset.0);
-        let spare = self.active.spare_handles(&*self.disk).await.map_err(TruncateError::Io)?;
+        let spare = self.active.spare_handles(&*self.disk).await.map_err(LogError::NotTruncated)?;
         let prepared = self.shared.contents.change_quietly(|contents| contents.prepare_truncation(to.offset));
-        prepared.map_err(|committed| TruncateError::Committed { given: to.offset, committed })?;
+        prepared.map_err(|committed| LogError::Committed { given: to.offset, committed })?;
         self.has_removed_epochs = true;
         self.state_file.announced.withdraw();
         let state = self.state(false, |contents, state| contents.truncate_state(state, to));
@@ -141,39 +141,39 @@ impl LogLane {
                 tracing::info!(target: target!(), node = self.shared.node(), end = %to.offset, was = %end, "log truncated");
                 Ok(to.offset)
             }
-            Err(cause) => Err(TruncateError::Fenced(self.shared.fence(cause))),
+            Err(cause) => Err(LogError::Fenced(self.shared.fence(cause))),
         }
     }
 
     /// The error for a step that has changed nothing, unless it fenced the log.
-    fn not_truncated(&self, cause: IoError) -> TruncateError {
+    fn not_truncated(&self, cause: IoError) -> LogError {
         match self.shared.fenced() {
-            Some(fenced) => TruncateError::Fenced(fenced.clone()),
-            None => TruncateError::Io(cause),
+            Some(fenced) => LogError::Fenced(fenced.clone()),
+            None => LogError::NotTruncated(cause),
         }
     }
 
     /// Refuses an answer that comes late: records that were written since must not be removed.
-    fn check_asked(&self, asked: Asked) -> Result<(), TruncateError> {
+    fn check_asked(&self, asked: Asked) -> Result<(), LogError> {
         let has_node_id = self.shared.config.node_id.is_some();
         let follows = self.shared.log_queue.with(|order, _| order.follows(asked.leader, has_node_id));
         let now = self.shared.contents.with(Contents::position);
         if !follows || now != asked.position {
-            return Err(TruncateError::Late { asked: asked.position, now });
+            return Err(LogError::Late { asked: asked.position, now });
         }
         Ok(())
     }
 
     /// The end of the last batch that ends at or below `offset`.
-    pub(crate) async fn find_end(&mut self, offset: Offset) -> Result<NewEnd, ReadError> {
+    pub(crate) async fn find_end(&mut self, offset: Offset) -> Result<NewEnd, LogError> {
         let found = self.search_end(offset).await;
-        if found.as_ref().is_err_and(ReadError::is_damage) {
+        if found.as_ref().is_err_and(LogError::is_damage) {
             self.record_damage(offset - 1).await;
         }
         found
     }
 
-    async fn search_end(&self, mut offset: Offset) -> Result<NewEnd, ReadError> {
+    async fn search_end(&self, mut offset: Offset) -> Result<NewEnd, LogError> {
         loop {
             let Some(placed) = self.shared.contents.with(|contents| contents.place_before(offset)) else {
                 return Ok(NewEnd { offset, segment_bytes: 0, last: None });

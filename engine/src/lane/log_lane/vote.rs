@@ -7,7 +7,8 @@ use crate::lane::log_lane::commit::newest_epoch;
 use crate::lane::shared::ops::VoteOp;
 use crate::lane::shared::state::LogLane;
 use crate::values::ids::{Epoch, NodeId};
-use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
+use crate::values::outcome::election_error::ElectionError;
+use crate::values::outcome::vote::VoteOutcome;
 use crate::values::target::target;
 use kraftlog_codecs::names;
 use kraftlog_codecs::quorum::{QuorumState, VersionData};
@@ -15,7 +16,7 @@ use kraftlog_io::{IoError, Op, disk};
 
 impl LogLane {
     /// Replaces `quorum-state`. If that fails, a leadership that it ended continues.
-    pub(crate) async fn write_vote(&mut self, op: &VoteOp) -> Result<VoteOutcome, QuorumWriteError> {
+    pub(crate) async fn write_vote(&mut self, op: &VoteOp) -> Result<VoteOutcome, ElectionError> {
         let written = self.decide_vote(op).await;
         let epoch = op.epoch;
         self.shared.log_queue.with(|order, _| {
@@ -32,7 +33,7 @@ impl LogLane {
         written
     }
 
-    async fn decide_vote(&mut self, op: &VoteOp) -> Result<VoteOutcome, QuorumWriteError> {
+    async fn decide_vote(&mut self, op: &VoteOp) -> Result<VoteOutcome, ElectionError> {
         // A vote promises that this node has its log, also if the file has that vote already.
         self.fence_if_segment_changed().await.map_err(|cause| self.vote_failed(cause))?;
         self.vote.check_epoch(op.epoch, &op.change, self.written_end().1)?;
@@ -124,17 +125,17 @@ impl LogLane {
         self.shared.fence(cause).cause
     }
 
-    async fn replace_vote(&mut self, state: &QuorumState) -> Result<(), QuorumWriteError> {
+    async fn replace_vote(&mut self, state: &QuorumState) -> Result<(), ElectionError> {
         self.vote.check(state)?;
         if let Err(cause) = QuorumState::parse(state.format().as_bytes()) {
-            return Err(QuorumWriteError::Invalid { cause });
+            return Err(ElectionError::Invalid { cause });
         }
         if let (VersionData::V0 { cluster_id, .. }, Some(own)) =
             (&state.version_data, self.shared.cluster_id())
             && !cluster_id.is_empty()
             && cluster_id != own
         {
-            return Err(QuorumWriteError::OtherCluster { given: cluster_id.clone(), own: own.to_owned() });
+            return Err(ElectionError::OtherCluster { given: cluster_id.clone(), own: own.to_owned() });
         }
         self.fence_if_other_vote().await.map_err(|cause| self.vote_failed(cause))?;
         let replaced = self.replace_or_free(names::QUORUM_STATE, &state.format()).await;
@@ -144,8 +145,8 @@ impl LogLane {
         Ok(())
     }
 
-    pub(super) fn vote_failed(&self, cause: IoError) -> QuorumWriteError {
-        self.shared.fenced_or(QuorumWriteError::Io(cause))
+    pub(super) fn vote_failed(&self, cause: IoError) -> ElectionError {
+        self.shared.fenced_or(ElectionError::VoteNotWritten(cause))
     }
 }
 

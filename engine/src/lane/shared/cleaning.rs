@@ -5,7 +5,7 @@ use crate::sync::oneshot::Sender;
 use crate::sync::queue::Queue;
 use crate::sync::running::start_once;
 use crate::values::ids::{Offset, SnapshotId};
-use crate::values::outcome::delete::DeleteError;
+use crate::values::outcome::log_error::LogError;
 use crate::values::target::target;
 use kraftlog_io::IoError;
 
@@ -15,7 +15,7 @@ const FAILURES_MAX: u32 = 5;
 /// Removes what is before a snapshot, or what the retention does not keep.
 pub(crate) struct CleanOp {
     pub(crate) before: Option<SnapshotId>,
-    pub(crate) answer: Sender<Result<Offset, DeleteError>>,
+    pub(crate) answer: Sender<Result<Offset, LogError>>,
 }
 
 /// What all handles share with the cleaning lane.
@@ -40,7 +40,7 @@ impl Cleaning {
         start_once(&self.started, spawn)
     }
 
-    pub(crate) fn ended(&self, cleaned: &Result<Offset, DeleteError>) {
+    pub(crate) fn ended(&self, cleaned: &Result<Offset, LogError>) {
         let mut failures = self.failures.lock();
         *failures = if cleaned.is_ok() { 0 } else { failures.saturating_add(1) };
         let (Err(cause), count) = (cleaned, *failures) else { return };

@@ -8,15 +8,14 @@ use crate::lane::shared::order::{Hold, Leading};
 use crate::sync::oneshot::Sender;
 use crate::values::error::Fenced;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
-use crate::values::outcome::close::{CloseError, CloseReport};
-use crate::values::outcome::delete::DeleteError;
-use crate::values::outcome::epoch::EpochError;
-use crate::values::outcome::read::{Fetched, ReadError, Wanted};
-use crate::values::outcome::truncate::TruncateError;
-use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
+use crate::values::outcome::close::CloseReport;
+use crate::values::outcome::election_error::ElectionError;
+use crate::values::outcome::log_error::LogError;
+use crate::values::outcome::read::{Fetched, Wanted};
+use crate::values::outcome::vote::VoteOutcome;
 use crate::values::position::EpochEnd;
+use crate::values::snapshot::error::SnapshotError;
 use crate::values::snapshot::head::SnapshotHead;
-use crate::values::snapshot::receive_error::SnapshotReceiveError;
 use kraftlog_codecs::quorum::QuorumState;
 
 /// What the log lane does, in the order of the calls.
@@ -29,7 +28,7 @@ pub(crate) enum LogOp {
     WriteQuorumState(VoteOp),
     MarkNewVoter {
         mark: NewVoterMark,
-        answer: Sender<Result<(), QuorumWriteError>>,
+        answer: Sender<Result<(), ElectionError>>,
     },
     Truncate(TruncateOp),
     InstallSnapshot(InstallOp),
@@ -55,7 +54,7 @@ pub(crate) enum LogOp {
     RenewState,
     /// Closes the log. Nothing is queued after it.
     Close {
-        answer: Sender<Result<CloseReport, CloseError>>,
+        answer: Sender<Result<CloseReport, LogError>>,
     },
 }
 
@@ -69,7 +68,7 @@ pub(crate) struct BeginEpochOp {
     pub(crate) led: Option<Leading>,
     /// [`Order::turn`] after the call.
     pub(crate) turn: u64,
-    pub(crate) answer: Sender<Result<(), EpochError>>,
+    pub(crate) answer: Sender<Result<(), ElectionError>>,
 }
 
 /// Truncates the log.
@@ -77,13 +76,13 @@ pub(crate) struct TruncateOp {
     pub(crate) to: TruncateTo,
     /// For an answer to a fetch.
     pub(crate) asked: Option<Asked>,
-    pub(crate) answer: Sender<Result<Offset, TruncateError>>,
+    pub(crate) answer: Sender<Result<Offset, LogError>>,
 }
 
 /// Moves the log start to the end of a snapshot whose checksums were all checked.
 pub(crate) struct MoveStartOp {
     pub(crate) id: SnapshotId,
-    pub(crate) answer: Sender<Result<Removed, DeleteError>>,
+    pub(crate) answer: Sender<Result<Removed, LogError>>,
 }
 
 /// The request whose answer asks for a truncation.
@@ -111,7 +110,7 @@ pub(crate) struct VoteOp {
     pub(crate) led: Option<Leading>,
     /// [`Order::turn`] after the call.
     pub(crate) turn: u64,
-    pub(crate) answer: Sender<Result<VoteOutcome, QuorumWriteError>>,
+    pub(crate) answer: Sender<Result<VoteOutcome, ElectionError>>,
 }
 
 /// Installs a snapshot, which may replace the log. Answers whether it has replaced it.
@@ -119,7 +118,7 @@ pub(crate) struct InstallOp {
     pub(crate) snapshot: VerifiedSnapshot,
     /// Set if the snapshot was ahead of the log when the caller asked.
     pub(crate) hold: Option<Hold>,
-    pub(crate) answer: Sender<Result<bool, SnapshotReceiveError>>,
+    pub(crate) answer: Sender<Result<bool, SnapshotError>>,
 }
 
 impl LogOp {
@@ -145,7 +144,7 @@ impl LogOp {
 /// A read that needs the disk.
 pub(crate) struct ReadOp {
     pub(crate) wanted: Wanted,
-    pub(crate) answer: Sender<Result<Fetched, ReadError>>,
+    pub(crate) answer: Sender<Result<Fetched, LogError>>,
 }
 
 /// A verified snapshot. The log lane gives it its name if it has none yet, and replaces the log by it if it is ahead.

@@ -4,8 +4,7 @@ use crate::contents::log::Contents;
 use crate::lane::shared::order::{Hold, ReleaseHold};
 use crate::lane::shared::state::Shared;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
-use crate::values::snapshot::receive_error::SnapshotReceiveError;
-use crate::values::snapshot::write_error::SnapshotWriteError;
+use crate::values::snapshot::error::SnapshotError;
 use std::sync::Arc;
 
 impl Hold {
@@ -55,27 +54,27 @@ pub(crate) fn check_received(
     shared: &Shared,
     id: SnapshotId,
     epoch: Epoch,
-) -> Result<Belongs, SnapshotReceiveError> {
+) -> Result<Belongs, SnapshotError> {
     shared.check_open()?;
     let has_node_id = shared.config.node_id.is_some();
     shared.log_queue.with(|order, _| match order.leading {
-        Some(leading) => Err(SnapshotReceiveError::IsLeader { epoch: leading.epoch }),
+        Some(leading) => Err(SnapshotError::IsLeader { epoch: leading.epoch }),
         // It is between two of its epochs.
-        None if shared.config.is_alone => Err(SnapshotReceiveError::IsLeader { epoch: order.last_epoch }),
+        None if shared.config.is_alone => Err(SnapshotError::IsLeader { epoch: order.last_epoch }),
         None if order.follows(epoch, has_node_id) => Ok(()),
-        None => Err(SnapshotReceiveError::NotFollowing { epoch, recorded: order.epoch_in_refusal(epoch) }),
+        None => Err(SnapshotError::NotFollowing { epoch, recorded: order.epoch_in_refusal(epoch) }),
     })?;
     // Appends of that leader would be refused afterwards: the epoch of a log never goes down.
     if id.epoch > epoch {
-        return Err(SnapshotReceiveError::InvalidId { id });
+        return Err(SnapshotError::InvalidId { id });
     }
     shared.contents.with(|contents| belongs(contents, id))
 }
 
-fn belongs(contents: &Contents, id: SnapshotId) -> Result<Belongs, SnapshotReceiveError> {
+fn belongs(contents: &Contents, id: SnapshotId) -> Result<Belongs, SnapshotError> {
     let known = contents.snapshots();
     if known.len_of(id).is_some() {
-        return Err(SnapshotWriteError::AlreadyKnown { id }.into());
+        return Err(SnapshotError::AlreadyKnown { id }.into());
     }
     let (ends, last_epoch) = (contents.ends(), contents.last_written_epoch());
     if !is_ahead(id, last_epoch, ends.end) {
@@ -85,18 +84,18 @@ fn belongs(contents: &Contents, id: SnapshotId) -> Result<Belongs, SnapshotRecei
         return if is_in_log {
             Ok(Belongs::InLog)
         } else {
-            Err(SnapshotReceiveError::Diverged { id, log_end: ends.end, last_epoch })
+            Err(SnapshotError::Diverged { id, log_end: ends.end, last_epoch })
         };
     }
     // The last record of the snapshot has an epoch or an offset that the log does not have. So a leader that has all
     // committed records has it after them.
     let committed = contents.lowest_end();
     if id.end_offset <= committed {
-        return Err(SnapshotReceiveError::Committed { id, committed });
+        return Err(SnapshotError::Committed { id, committed });
     }
     // Open completes the replacement only with the newest snapshot.
     match known.latest().filter(|newest| *newest > id) {
-        Some(newest) => Err(SnapshotWriteError::Outdated { id, newest }.into()),
+        Some(newest) => Err(SnapshotError::Outdated { id, newest }.into()),
         None => Ok(Belongs::AheadOfLog),
     }
 }

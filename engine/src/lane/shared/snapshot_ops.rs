@@ -4,10 +4,8 @@ use crate::files::snapshot::complete::SnapshotSummary;
 use crate::lane::shared::order::Hold;
 use crate::sync::oneshot::Sender;
 use crate::values::ids::{Leader, SnapshotId};
-use crate::values::snapshot::fault::SnapshotError;
-use crate::values::snapshot::receive_error::SnapshotReceiveError;
+use crate::values::snapshot::error::SnapshotError;
 use crate::values::snapshot::transfer::StoredSnapshot;
-use crate::values::snapshot::write_error::SnapshotWriteError;
 use bytes::Bytes;
 use tracing::Span;
 
@@ -23,18 +21,18 @@ pub(crate) enum BulkOp {
         id: SnapshotId,
         /// For everything that is done for this snapshot.
         span: Span,
-        answer: Sender<Result<(), SnapshotWriteError>>,
+        answer: Sender<Result<(), SnapshotError>>,
     },
     /// Appends complete batches to it.
-    Write { writer: WriterId, bytes: Bytes, answer: Sender<Result<(), SnapshotWriteError>> },
+    Write { writer: WriterId, bytes: Bytes, answer: Sender<Result<(), SnapshotError>> },
     /// Verifies and publishes it.
-    Freeze { writer: WriterId, answer: Sender<Result<SnapshotSummary, SnapshotWriteError>> },
+    Freeze { writer: WriterId, answer: Sender<Result<SnapshotSummary, SnapshotError>> },
     /// Verifies a complete snapshot from the leader. The log lane publishes it, because it may replace the log.
     Store {
         writer: WriterId,
         leader: Leader,
         hold: Option<Hold>,
-        answer: Sender<Result<StoredSnapshot, SnapshotReceiveError>>,
+        answer: Sender<Result<StoredSnapshot, SnapshotError>>,
     },
     /// Removes it.
     Discard { writer: WriterId },

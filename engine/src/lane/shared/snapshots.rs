@@ -11,10 +11,8 @@ use crate::sync::running::start_once;
 use crate::sync::{AtomicU64, Mutex, Ordering};
 use crate::values::error::{ErrorKind, reason};
 use crate::values::ids::{Offset, SnapshotId};
-use crate::values::outcome::delete::FETCHED_WITHIN;
-use crate::values::outcome::read::ReadError;
-use crate::values::snapshot::fault::SnapshotError;
-use crate::values::snapshot::write_error::SnapshotWriteError;
+use crate::values::outcome::log_error::{FETCHED_WITHIN, LogError};
+use crate::values::snapshot::error::SnapshotError;
 use crate::values::target::target;
 use kraftlog_io::IoError;
 use std::collections::{BTreeMap, BTreeSet};
@@ -160,7 +158,7 @@ impl Snapshots {
 
     /// A follower needs the batch at this offset, and the log cannot read it. A snapshot can take its place
     /// once it is committed.
-    pub(crate) fn note_unreadable(&self, offset: Offset, error: &ReadError) {
+    pub(crate) fn note_unreadable(&self, offset: Offset, error: &LogError) {
         if offset >= self.contents.view().high_watermark {
             return;
         }
@@ -297,10 +295,10 @@ pub(crate) const FETCHED_OUTDATED_MAX: Duration = Duration::from_secs(60 * 60);
 ///
 /// So no listed snapshot is replaced, and no snapshot ends where the log has forgotten the voters. Epochs are
 /// not compared: a directory may contain a snapshot of a newer epoch that ends inside the log.
-pub(crate) fn check_is_newer(snapshots: &Snapshots, id: SnapshotId) -> Result<(), SnapshotWriteError> {
+pub(crate) fn check_is_newer(snapshots: &Snapshots, id: SnapshotId) -> Result<(), SnapshotError> {
     match snapshots.highest_ever() {
-        Some(newest) if newest.end_offset > id.end_offset => Err(SnapshotWriteError::Outdated { id, newest }),
-        Some(_) if snapshots.len_of(id).is_some() => Err(SnapshotWriteError::AlreadyKnown { id }),
+        Some(newest) if newest.end_offset > id.end_offset => Err(SnapshotError::Outdated { id, newest }),
+        Some(_) if snapshots.len_of(id).is_some() => Err(SnapshotError::AlreadyKnown { id }),
         _ => Ok(()),
     }
 }

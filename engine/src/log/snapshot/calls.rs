@@ -15,11 +15,10 @@ use crate::sync::blocking::block_on;
 use crate::sync::oneshot::oneshot;
 use crate::values::config::ANSWER_BYTES_MAX;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
-use crate::values::outcome::close::WaitError;
+use crate::values::outcome::log_error::LogError;
 use crate::values::outcome::read::Isolation;
-use crate::values::snapshot::fault::SnapshotError;
+use crate::values::snapshot::error::SnapshotError;
 use crate::values::snapshot::transfer::SnapshotBytes;
-use crate::values::snapshot::write_error::SnapshotWriteError;
 use kraftlog_codecs::batch::BatchHeader;
 use kraftlog_io::IoErrorKind;
 
@@ -40,11 +39,11 @@ impl MetadataLog {
     /// A follower may already be fetching that file.
     ///
     /// # Errors
-    /// [`SnapshotWriteError`]; no file was created.
+    /// [`SnapshotError`]; no file was created.
     ///
     /// # Cancel safety
     /// If the future is dropped, no file is left.
-    pub async fn create_snapshot(&self, id: SnapshotId) -> Result<SnapshotWriter, SnapshotWriteError> {
+    pub async fn create_snapshot(&self, id: SnapshotId) -> Result<SnapshotWriter, SnapshotError> {
         self.create_planned(id, self.plan_snapshot(id)).await
     }
 
@@ -63,13 +62,17 @@ impl MetadataLog {
         &self,
         id: SnapshotId,
         image_time_ms: i64,
-    ) -> Result<SnapshotWriter, SnapshotWriteError> {
+    ) -> Result<SnapshotWriter, SnapshotError> {
         let plan = async {
             self.wait_durable(id.end_offset).await?;
             let is_at_start = id.end_offset == self.start_offset();
             let checked = if is_at_start { Ok(image_time_ms) } else { self.check_end(id).await };
             let timestamp = match checked {
-                Err(SnapshotWriteError::Read { cause, .. }) if cause.is_unreadable() => image_time_ms,
+                Err(SnapshotError::Read { cause, .. })
+                    if cause.downcast_ref().is_some_and(LogError::is_unreadable) =>
+                {
+                    image_time_ms
+                }
                 checked => checked?,
             };
             Ok((self.head_of(id, timestamp)?, None))
@@ -80,12 +83,12 @@ impl MetadataLog {
     async fn create_planned(
         &self,
         id: SnapshotId,
-        plan: impl Future<Output = Result<(Head, Option<Content>), SnapshotWriteError>>,
-    ) -> Result<SnapshotWriter, SnapshotWriteError> {
+        plan: impl Future<Output = Result<(Head, Option<Content>), SnapshotError>>,
+    ) -> Result<SnapshotWriter, SnapshotError> {
         let shared = self.shared();
         shared.check_open()?;
         if let Some(cause) = self.conflict() {
-            return Err(SnapshotWriteError::Conflict { id, cause: cause.clone() });
+            return Err(SnapshotError::Conflict { id, cause: cause.clone() });
         }
         check_is_newer(&shared.snapshots, id)?;
 
@@ -95,7 +98,7 @@ impl MetadataLog {
         let (head, content) = planned?;
 
         let spawn = || bulk_lane::spawn(shared);
-        shared.snapshots.start_bulk(spawn).map_err(SnapshotWriteError::Io)?;
+        shared.snapshots.start_bulk(spawn).map_err(SnapshotError::Io)?;
         SnapshotWriter::create(self.clone(), id, &head, content).await
     }
 
@@ -106,7 +109,7 @@ impl MetadataLog {
     ///
     /// # Panics
     /// Inside an async context, if the runtime can detect it.
-    pub fn create_snapshot_blocking(&self, id: SnapshotId) -> Result<SnapshotWriter, SnapshotWriteError> {
+    pub fn create_snapshot_blocking(&self, id: SnapshotId) -> Result<SnapshotWriter, SnapshotError> {
         block_on(&*self.shared().rt, self.create_snapshot(id))
     }
 
@@ -135,7 +138,7 @@ impl MetadataLog {
     /// If the future is dropped, the lane ends.
     pub async fn open_snapshot(&self, id: SnapshotId) -> Result<SnapshotReader, SnapshotError> {
         let shared = self.shared();
-        shared.check_open()?;
+        shared.check_open().map_err(SnapshotError::of_read)?;
         let len = shared.snapshots.len_of(id).ok_or(SnapshotError::Unknown { id })?;
         match SnapshotReader::open(shared, id, len).await {
             Err(SnapshotError::Io(cause)) if cause.kind() == IoErrorKind::NotFound => {
@@ -163,7 +166,7 @@ impl MetadataLog {
         bytes_max: usize,
     ) -> Result<SnapshotBytes, SnapshotError> {
         let shared = self.shared();
-        shared.check_open()?;
+        shared.check_open().map_err(SnapshotError::of_read)?;
         if id == SnapshotId::ZERO {
             return Err(SnapshotError::Unknown { id });
         }
@@ -176,20 +179,20 @@ impl MetadataLog {
         let (answer, read) = oneshot();
         let want = bytes_max.min(ANSWER_BYTES_MAX).min(usize::try_from(len - position).unwrap_or(usize::MAX));
         let op = ServeOp { id, position, len: want, answer };
-        shared.snapshots.serve_queue().push(op)?;
-        let bytes = shared.answer(read).await??;
+        shared.snapshots.serve_queue().push(op).map_err(SnapshotError::of_read)?;
+        let bytes = shared.answer(read).await.map_err(SnapshotError::of_read)??;
         Ok(SnapshotBytes { id, len, position, bytes })
     }
 
     /// Checks the id against the log. Returns the header of the snapshot, and what its records must include.
-    async fn plan_snapshot(&self, id: SnapshotId) -> Result<(Head, Option<Content>), SnapshotWriteError> {
+    async fn plan_snapshot(&self, id: SnapshotId) -> Result<(Head, Option<Content>), SnapshotError> {
         let ends = self.ends();
         if id.end_offset <= ends.start {
-            return Err(SnapshotWriteError::BelowLogStart { id, log_start: ends.start });
+            return Err(SnapshotError::BelowLogStart { id, log_start: ends.start });
         }
         if id.end_offset > ends.high_watermark {
             let high_watermark = ends.high_watermark;
-            return Err(SnapshotWriteError::AboveHighWatermark { id, high_watermark });
+            return Err(SnapshotError::AboveHighWatermark { id, high_watermark });
         }
 
         self.wait_durable(id.end_offset).await?;
@@ -205,39 +208,34 @@ impl MetadataLog {
     }
 
     /// Waits until everything below `end` is durable, or until the log is fenced or closed.
-    async fn wait_durable(&self, end: Offset) -> Result<(), SnapshotWriteError> {
-        self.wait_unless_fenced(Offset::ZERO, |ends| ends.durable_end >= end).await.map_err(|error| {
-            match error {
-                WaitError::Fenced(fenced) => fenced.into(),
-                WaitError::Closed => SnapshotWriteError::Closed,
-            }
-        })
+    async fn wait_durable(&self, end: Offset) -> Result<(), SnapshotError> {
+        self.wait_unless_fenced(Offset::ZERO, |ends| ends.durable_end >= end).await
     }
 
     /// Compares the id with the batch before its end offset, which is durable. Returns the append time of
     /// this batch.
-    async fn check_end(&self, id: SnapshotId) -> Result<i64, SnapshotWriteError> {
+    async fn check_end(&self, id: SnapshotId) -> Result<i64, SnapshotError> {
         let last = Offset(id.end_offset.0 - 1);
-        let read = |cause| SnapshotWriteError::Read { id, cause: Box::new(cause) };
         // A committed read would not return a batch that is committed in part.
-        let fetched = self.read(last, Isolation::Uncommitted, 1).await.map_err(read)?;
+        let fetched =
+            self.read(last, Isolation::Uncommitted, 1).await.map_err(|cause| cause.before_snapshot(id))?;
         let Ok(header) = BatchHeader::parse(&fetched.bytes) else {
             unreachable!("a read below the durable end returns a batch, not {} bytes", fetched.bytes.len())
         };
         if header.next_offset() != id.end_offset.0 {
             let batch_end = Offset(header.next_offset());
-            return Err(SnapshotWriteError::NotBatchAligned { id, batch_end });
+            return Err(SnapshotError::NotBatchAligned { id, batch_end });
         }
         if header.leader_epoch != id.epoch.0 {
-            return Err(SnapshotWriteError::WrongEpoch { id, found: Epoch(header.leader_epoch) });
+            return Err(SnapshotError::WrongEpoch { id, found: Epoch(header.leader_epoch) });
         }
         Ok(header.max_timestamp)
     }
 
     /// The contents of the header batch of snapshot `id`.
-    fn head_of(&self, id: SnapshotId, timestamp: i64) -> Result<Head, SnapshotWriteError> {
+    fn head_of(&self, id: SnapshotId, timestamp: i64) -> Result<Head, SnapshotError> {
         let last = Offset(id.end_offset.0 - 1);
-        let voters = |cause| SnapshotWriteError::Voters { id, cause };
+        let voters = |cause| SnapshotError::Voters { id, cause };
         self.shared().contents.with(|contents| {
             let control = contents.control();
             Ok(Head {

@@ -4,7 +4,8 @@
 
 use crate::contents::marks::{Essentials, Mark};
 use crate::values::ids::SnapshotId;
-use crate::values::snapshot::write_error::{EncodeRefusal, SnapshotWriteError};
+use crate::values::snapshot::encode_refusal::EncodeRefusal;
+use crate::values::snapshot::error::SnapshotError;
 use kraftlog_codecs::metadata::{NotKnown, examine};
 
 /// What a writer was given so far.
@@ -51,15 +52,15 @@ impl Content {
     }
 
     /// Checks that the snapshot may end here.
-    pub(crate) fn check_complete(&self, id: SnapshotId) -> Result<(), SnapshotWriteError> {
+    pub(crate) fn check_complete(&self, id: SnapshotId) -> Result<(), SnapshotError> {
         if self.is_in_transaction {
-            return Err(SnapshotWriteError::UnfinishedTransaction { id });
+            return Err(SnapshotError::UnfinishedTransaction { id });
         }
         if self.required.metadata_version && !self.written.metadata_version {
-            return Err(SnapshotWriteError::NoMetadataVersion { id });
+            return Err(SnapshotError::NoMetadataVersion { id });
         }
         if self.required.cluster_id && !self.written.cluster_id {
-            return Err(SnapshotWriteError::NoClusterId { id });
+            return Err(SnapshotError::NoClusterId { id });
         }
         Ok(())
     }

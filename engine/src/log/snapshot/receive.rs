@@ -14,10 +14,8 @@ use crate::lane::shared::snapshot_ops::{BulkOp, WriterId};
 use crate::log::handle::MetadataLog;
 use crate::sync::oneshot::{Receiver, oneshot};
 use crate::values::ids::{Epoch, Leader, Offset, SnapshotId};
-use crate::values::snapshot::fault::SnapshotError;
-use crate::values::snapshot::receive_error::SnapshotReceiveError;
+use crate::values::snapshot::error::SnapshotError;
 use crate::values::snapshot::transfer::{SnapshotBytes, StoredSnapshot};
-use crate::values::snapshot::write_error::SnapshotWriteError;
 use crate::values::target::target;
 use bytes::Bytes;
 use std::fmt;
@@ -36,7 +34,7 @@ pub struct SnapshotReceiver {
     /// Length of the file, after the first part that has named it.
     len: Option<u64>,
     /// The answer to the last operation of the lane.
-    written: Option<Receiver<Result<(), SnapshotWriteError>>>,
+    written: Option<Receiver<Result<(), SnapshotError>>>,
     is_handed_over: bool,
 }
 
@@ -48,7 +46,7 @@ impl MetadataLog {
     /// the log), it will replace the log. If the log has all its records, it is only stored.
     ///
     /// # Errors
-    /// [`SnapshotReceiveError`]; no file was created.
+    /// [`SnapshotError`]; no file was created.
     ///
     /// # Cancel safety
     /// If the future is dropped, no file is left.
@@ -56,14 +54,14 @@ impl MetadataLog {
         &self,
         id: SnapshotId,
         leader: Leader,
-    ) -> Result<SnapshotReceiver, SnapshotReceiveError> {
+    ) -> Result<SnapshotReceiver, SnapshotError> {
         let has_space_after = id.end_offset.0.checked_add(OFFSETS_AFTER_MIN).is_some();
         if id.end_offset <= Offset::ZERO || id.epoch < Epoch::ZERO || !has_space_after {
-            return Err(SnapshotReceiveError::InvalidId { id });
+            return Err(SnapshotError::InvalidId { id });
         }
         let shared = self.shared();
         let mut checked = check_received(shared, id, leader.epoch);
-        if let Err(SnapshotReceiveError::Write(SnapshotWriteError::AlreadyKnown { .. })) = &checked
+        if let Err(SnapshotError::AlreadyKnown { .. }) = &checked
             && !self.has_good_file(id).await
         {
             checked = check_received(shared, id, leader.epoch);
@@ -128,12 +126,12 @@ impl SnapshotReceiver {
     /// return.
     ///
     /// # Errors
-    /// After [`SnapshotReceiveError::OtherPart`] and [`SnapshotReceiveError::OtherLeader`] nothing has changed, and the
+    /// After [`SnapshotError::OtherPart`] and [`SnapshotError::OtherLeader`] nothing has changed, and the
     /// transfer can continue. After any other error, drop the receiver and ask the leader with a fetch.
     ///
     /// # Cancel safety
     /// If the future is dropped, the part may be written or not: [`position`](Self::position) says it.
-    pub async fn write(&mut self, leader: Leader, part: SnapshotBytes) -> Result<(), SnapshotReceiveError> {
+    pub async fn write(&mut self, leader: Leader, part: SnapshotBytes) -> Result<(), SnapshotError> {
         self.check_next(leader, part.id, part.position)?;
         self.check_fits(part.bytes.len(), part.len)?;
 
@@ -156,7 +154,7 @@ impl SnapshotReceiver {
         leader: Leader,
         position: u64,
         bytes: Bytes,
-    ) -> Result<(), SnapshotReceiveError> {
+    ) -> Result<(), SnapshotError> {
         self.check_next(leader, self.id, position)?;
         if let Some(len) = self.len {
             self.check_fits(bytes.len(), len)?;
@@ -173,17 +171,17 @@ impl SnapshotReceiver {
     /// appends that wait fail with [`AppendError::Truncated`](crate::bare_log::AppendError::Truncated).
     ///
     /// # Errors
-    /// [`SnapshotReceiveError::Damaged`] says where the file is damaged. Unless `kind()` is `Fenced`, this snapshot does not
+    /// [`SnapshotError::ReceivedDamaged`] says where the file is damaged. Unless `kind()` is `Fenced`, this snapshot does not
     /// exist, and nothing else has changed. After `Fenced`, the next open finds out whether it exists, and completes the
     /// replacement.
     ///
     /// # Cancel safety
     /// If the future is dropped while it waits for the last part, the snapshot is removed. If it is dropped later, the
     /// snapshot is still stored.
-    pub async fn finish(mut self) -> Result<StoredSnapshot, SnapshotReceiveError> {
+    pub async fn finish(mut self) -> Result<StoredSnapshot, SnapshotError> {
         let (id, position, len) = (self.id, self.position, self.len);
         if position == 0 || len.is_some_and(|len| len != position) {
-            return Err(SnapshotReceiveError::Incomplete { id, position, len });
+            return Err(SnapshotError::Incomplete { id, position, len });
         }
         let hold = Hold::if_ahead(self.log.shared(), id);
         self.wait().await?;
@@ -201,31 +199,31 @@ impl SnapshotReceiver {
         leader: Leader,
         given: SnapshotId,
         given_position: u64,
-    ) -> Result<(), SnapshotReceiveError> {
+    ) -> Result<(), SnapshotError> {
         let SnapshotReceiver { id, position, .. } = *self;
 
         if leader != self.leader {
-            return Err(SnapshotReceiveError::OtherLeader { id, expected: self.leader, given: leader });
+            return Err(SnapshotError::OtherLeader { id, expected: self.leader, given: leader });
         }
         if given != id || given_position != position {
-            return Err(SnapshotReceiveError::OtherPart { id, position, given, given_position });
+            return Err(SnapshotError::OtherPart { id, position, given, given_position });
         }
         Ok(())
     }
 
     /// Refuses a next part with this many bytes if a file of `len` bytes cannot have it.
-    fn check_fits(&self, bytes: usize, len: u64) -> Result<(), SnapshotReceiveError> {
+    fn check_fits(&self, bytes: usize, len: u64) -> Result<(), SnapshotError> {
         let SnapshotReceiver { id, position, .. } = *self;
 
         let fits = bytes > 0 && len.checked_sub(position).is_some_and(|missing| bytes as u64 <= missing);
         if !fits || self.len.is_some_and(|known| known != len) {
-            return Err(SnapshotReceiveError::BadPart { id, position, bytes, len });
+            return Err(SnapshotError::BadPart { id, position, bytes, len });
         }
         Ok(())
     }
 
     /// Gives the next part to the lane, when it has written the one before.
-    async fn send(&mut self, bytes: Bytes) -> Result<(), SnapshotReceiveError> {
+    async fn send(&mut self, bytes: Bytes) -> Result<(), SnapshotError> {
         check_received(self.log.shared(), self.id, self.leader.epoch)?;
         self.wait().await?;
 
@@ -241,7 +239,7 @@ impl SnapshotReceiver {
     }
 
     /// Waits until the lane has done everything.
-    async fn wait(&mut self) -> Result<(), SnapshotWriteError> {
+    async fn wait(&mut self) -> Result<(), SnapshotError> {
         let Some(written) = &self.written else { return Ok(()) };
         let answer = self.log.shared().ending.explain(written.get().await).await?;
         if answer.is_ok() {

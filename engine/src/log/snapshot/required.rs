@@ -7,21 +7,18 @@ use crate::contents::marks::{Essentials, Mark};
 use crate::log::handle::MetadataLog;
 use crate::values::error::{ErrorKind, io_kind};
 use crate::values::ids::{Offset, SnapshotId};
-use crate::values::outcome::read::{Isolation, ReadError};
-use crate::values::snapshot::fault::SnapshotError;
-use crate::values::snapshot::write_error::SnapshotWriteError;
+use crate::values::outcome::log_error::LogError;
+use crate::values::outcome::read::Isolation;
+use crate::values::snapshot::error::SnapshotError;
 use kraftlog_codecs::batch::{Batch, BatchHeader};
 
 impl MetadataLog {
     /// Refuses an id inside or directly before a transaction. Its offset is committed.
-    pub(crate) async fn check_outside_transaction(&self, id: SnapshotId) -> Result<(), SnapshotWriteError> {
+    pub(crate) async fn check_outside_transaction(&self, id: SnapshotId) -> Result<(), SnapshotError> {
         if self.may_end_snapshot(id.end_offset).await {
             return Ok(());
         }
-        Err(SnapshotWriteError::InsideTransaction {
-            id,
-            last_possible: self.last_possible(id.end_offset).await,
-        })
+        Err(SnapshotError::InsideTransaction { id, last_possible: self.last_possible(id.end_offset).await })
     }
 
     /// It reads the next batch only if the marks cannot decide.
@@ -34,7 +31,7 @@ impl MetadataLog {
     }
 
     /// True if the batch at this offset has a Begin marker as its first record.
-    pub(crate) async fn is_begin_at(&self, base: Offset) -> Result<bool, ReadError> {
+    pub(crate) async fn is_begin_at(&self, base: Offset) -> Result<bool, LogError> {
         let next = self.read(base, Isolation::Uncommitted, 1).await?;
         let first = next.records().next();
         Ok(matches!(first, Some(Ok(record)) if Mark::of_value(record.payload()) == Some(Mark::Begin)))
@@ -57,7 +54,7 @@ impl MetadataLog {
     }
 
     /// What the state at `id` has, from the log and from the newest snapshot that can be read.
-    pub(crate) async fn essentials_at(&self, id: SnapshotId) -> Result<Essentials, SnapshotWriteError> {
+    pub(crate) async fn essentials_at(&self, id: SnapshotId) -> Result<Essentials, SnapshotError> {
         let shared = self.shared();
         let mut found = shared.contents.with(|contents| contents.marks().essentials_at(id.end_offset));
         let remembered = *shared.snapshots.essentials().lock();
@@ -74,9 +71,9 @@ impl MetadataLog {
             match self.read_essentials(earlier, &mut found).await {
                 Ok(()) => break,
                 Err(SnapshotError::Io(cause)) if io_kind(&cause) == ErrorKind::Retry => {
-                    return Err(SnapshotWriteError::Io(cause));
+                    return Err(SnapshotError::Io(cause));
                 }
-                Err(SnapshotError::Closed) => return Err(SnapshotWriteError::Closed),
+                Err(SnapshotError::ClosedDuringRead) => return Err(SnapshotError::Closed),
                 Err(SnapshotError::Fenced(fenced)) => return Err(fenced.into()),
                 // A damaged or lost snapshot must not prevent the one that replaces it.
                 Err(_) => unusable.push(earlier),

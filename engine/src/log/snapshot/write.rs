@@ -16,7 +16,8 @@ use crate::log::snapshot::content::Content;
 use crate::sync::blocking::block_on;
 use crate::sync::oneshot::{Receiver, oneshot};
 use crate::values::ids::SnapshotId;
-use crate::values::snapshot::write_error::{EncodeRefusal, SnapshotWriteError};
+use crate::values::snapshot::encode_refusal::EncodeRefusal;
+use crate::values::snapshot::error::SnapshotError;
 use crate::values::target::target;
 use bytes::Bytes;
 use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batch};
@@ -47,8 +48,8 @@ pub struct SnapshotWriter {
     /// `None` in a log with opaque records.
     content: Option<Content>,
     /// The answer to the last write.
-    written: Option<Receiver<Result<(), SnapshotWriteError>>>,
-    failed: Option<SnapshotWriteError>,
+    written: Option<Receiver<Result<(), SnapshotError>>>,
+    failed: Option<SnapshotError>,
     /// A log that is alone frees no records before the snapshot of its program is written.
     _loan: Option<Loan>,
 }
@@ -60,7 +61,7 @@ impl SnapshotWriter {
         id: SnapshotId,
         head: &Head,
         content: Option<Content>,
-    ) -> Result<SnapshotWriter, SnapshotWriteError> {
+    ) -> Result<SnapshotWriter, SnapshotError> {
         let shared = log.shared();
         let loan =
             if shared.config.is_alone { Some(Loan::begin(&log, Lend::IfDiskIsFull).await) } else { None };
@@ -103,12 +104,12 @@ impl SnapshotWriter {
     /// transaction. If the log has a metadata.version, records that an append would refuse are refused, too.
     ///
     /// # Errors
-    /// After [`SnapshotWriteError::Records`] none of the records was added, and the writer is still usable.
+    /// After [`SnapshotError::Records`] none of the records was added, and the writer is still usable.
     /// After any other error the snapshot is lost, and all later calls return the same error.
     ///
     /// # Cancel safety
     /// If the future is dropped before it resolves, none of the records was added.
-    pub async fn append<R: AsRef<[u8]>>(&mut self, records: &[R]) -> Result<(), SnapshotWriteError> {
+    pub async fn append<R: AsRef<[u8]>>(&mut self, records: &[R]) -> Result<(), SnapshotError> {
         self.check_usable()?;
         self.note_records(records.len()).await;
         let Some(mut content) = self.content else { return self.encode(records).await };
@@ -130,7 +131,7 @@ impl SnapshotWriter {
         }
     }
 
-    async fn encode<R: AsRef<[u8]>>(&mut self, records: &[R]) -> Result<(), SnapshotWriteError> {
+    async fn encode<R: AsRef<[u8]>>(&mut self, records: &[R]) -> Result<(), SnapshotError> {
         if self.encoder().completes_batch(records) {
             self.wait().await?;
         }
@@ -148,7 +149,7 @@ impl SnapshotWriter {
     ///
     /// # Panics
     /// Inside an async context, if the runtime can detect it.
-    pub fn append_blocking<R: AsRef<[u8]>>(&mut self, records: &[R]) -> Result<(), SnapshotWriteError> {
+    pub fn append_blocking<R: AsRef<[u8]>>(&mut self, records: &[R]) -> Result<(), SnapshotError> {
         let rt = Arc::clone(&self.log.shared().rt);
         block_on(&*rt, self.append(records))
     }
@@ -162,7 +163,7 @@ impl SnapshotWriter {
     ///
     /// # Cancel safety
     /// As [`append`](Self::append).
-    pub async fn append_batch(&mut self, mut batch: Vec<u8>) -> Result<(), SnapshotWriteError> {
+    pub async fn append_batch(&mut self, mut batch: Vec<u8>) -> Result<(), SnapshotError> {
         self.check_usable()?;
         let records = records_of(&batch)?;
         self.note_records(records.len()).await;
@@ -192,19 +193,19 @@ impl SnapshotWriter {
     /// On return, the bytes and the name are durable, the file is read-only, and the log lists the snapshot.
     ///
     /// # Errors
-    /// With [`check_records`](crate::LogConfig::check_records): [`SnapshotWriteError::NoMetadataVersion`],
-    /// [`SnapshotWriteError::NoClusterId`], or [`SnapshotWriteError::UnfinishedTransaction`] if records are missing.
+    /// With [`check_records`](crate::LogConfig::check_records): [`SnapshotError::NoMetadataVersion`],
+    /// [`SnapshotError::NoClusterId`], or [`SnapshotError::UnfinishedTransaction`] if records are missing.
     ///
-    /// [`SnapshotWriteError::WouldLoseState`] in a log that is alone.
+    /// [`SnapshotError::WouldLoseState`] in a log that is alone.
     ///
-    /// [`SnapshotWriteError::AlreadyKnown`] or [`SnapshotWriteError::Outdated`] if another writer has
+    /// [`SnapshotError::AlreadyKnown`] or [`SnapshotError::Outdated`] if another writer has
     /// published the same snapshot or a newer one in the meantime. After any error except `Fenced`, this
     /// snapshot does not exist. After `Fenced`, the next open finds out whether it exists.
     ///
     /// # Cancel safety
     /// If the future is dropped while it waits for earlier writes, the snapshot is removed. If it is dropped
     /// later, the snapshot is still published.
-    pub async fn freeze(mut self) -> Result<Frozen, SnapshotWriteError> {
+    pub async fn freeze(mut self) -> Result<Frozen, SnapshotError> {
         self.check_usable()?;
         if let Some(content) = &self.content {
             content.check_complete(self.id)?;
@@ -230,7 +231,7 @@ impl SnapshotWriter {
     ///
     /// # Panics
     /// Inside an async context, if the runtime can detect it.
-    pub fn freeze_blocking(self) -> Result<Frozen, SnapshotWriteError> {
+    pub fn freeze_blocking(self) -> Result<Frozen, SnapshotError> {
         let rt = Arc::clone(&self.log.shared().rt);
         block_on(&*rt, self.freeze())
     }
@@ -240,13 +241,13 @@ impl SnapshotWriter {
         encoder
     }
 
-    fn check_usable(&self) -> Result<(), SnapshotWriteError> {
+    fn check_usable(&self) -> Result<(), SnapshotError> {
         self.failed.clone().map_or(Ok(()), Err)?;
         Ok(self.log.shared().check_open()?)
     }
 
     /// Sends a batch to the lane.
-    fn send(&mut self, batch: Vec<u8>) -> Result<(), SnapshotWriteError> {
+    fn send(&mut self, batch: Vec<u8>) -> Result<(), SnapshotError> {
         let (answer, written) = oneshot();
         let write = BulkOp::Write { writer: self.writer, bytes: Bytes::from(batch), answer };
         if let Err(closed) = self.log.shared().snapshots.bulk_queue().push(write) {
@@ -259,7 +260,7 @@ impl SnapshotWriter {
     }
 
     /// Waits until the lane has written everything.
-    async fn wait(&mut self) -> Result<(), SnapshotWriteError> {
+    async fn wait(&mut self) -> Result<(), SnapshotError> {
         let Some(written) = &self.written else { return Ok(()) };
         let answer = self.log.shared().ending.explain(written.get().await).await?;
         self.written = None;

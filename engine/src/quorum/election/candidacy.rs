@@ -6,12 +6,12 @@
 //! for lack of answers asks again in the same epoch. `progress.rs` keeps the others from leaving it.
 
 use super::round::Round;
-use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
 use crate::quorum::leader::leadership::Leadership;
 use crate::quorum::member::{Candidacy, Member};
 use crate::quorum::messages::{Answer, VoteRequest};
 use crate::values::election::Election;
+use crate::values::engine_error::EngineError;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::vote::VoteOutcome;
 use crate::values::position::EpochEnd;

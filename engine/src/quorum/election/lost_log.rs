@@ -4,13 +4,13 @@
 //! `node/mismatch.rs`.
 
 use crate::bootstrap::HistoryError;
-use crate::error::EngineError;
 use crate::log::replay::Replayed;
 use crate::node::mismatch::Standing;
 use crate::node::unknown_partitions::UnknownPartitions;
 use crate::quorum::error::QuorumError;
 use crate::quorum::member::Member;
 use crate::sync::on_lane::on_lane;
+use crate::values::engine_error::EngineError;
 use crate::values::ids::Offset;
 use crate::values::target::target;
 use kraftlog_codecs::metadata::MetadataRecord;

@@ -18,7 +18,7 @@ use crate::quorum::error::QuorumError;
 use crate::quorum::member::Member;
 use crate::quorum::messages::{Refusal, VoteRequest};
 use crate::values::ids::{Epoch, Offset};
-use crate::values::outcome::vote::QuorumWriteError;
+use crate::values::outcome::election_error::ElectionError;
 use crate::values::position::EpochEnd;
 use crate::values::target::target;
 use std::time::Duration;
@@ -81,7 +81,7 @@ impl Member {
     }
 
     /// To be called at the start.
-    pub(crate) async fn mark_what_was_lost(&self) -> Result<(), QuorumWriteError> {
+    pub(crate) async fn mark_what_was_lost(&self) -> Result<(), ElectionError> {
         let (log, report) = (self.log(), self.open_report());
         let is_unknown = log.new_voter_mark() == Some(Forgotten::Unknown);
 
@@ -97,7 +97,7 @@ impl Member {
     }
 
     /// To be called before the node stores an epoch, unless it votes for a candidate without records.
-    pub(crate) async fn mark_before_first_epoch(&self) -> Result<(), QuorumWriteError> {
+    pub(crate) async fn mark_before_first_epoch(&self) -> Result<(), ElectionError> {
         if self.is_new_in_epoch_zero() {
             self.log().mark_new_voter(NewVoterMark::SetInEpochZero).await?;
         }
@@ -109,7 +109,7 @@ impl Member {
         &self,
         high_watermark: Offset,
         durable_end: Offset,
-    ) -> Result<(), QuorumWriteError> {
+    ) -> Result<(), ElectionError> {
         let has_caught_up = Offset::ZERO < high_watermark && high_watermark <= durable_end;
         if has_caught_up && self.log().new_voter_mark().is_some() {
             self.log().mark_new_voter(NewVoterMark::Remove).await?;

@@ -15,11 +15,11 @@
 //! replica in the same epoch.
 
 use crate::contents::vote::{Forgotten, NEW_VOTER_FILE, NewVoterMark};
-use crate::error::EngineError;
 use crate::node::mismatch::{RESTORE_EPOCH_DISTANCE, Standing};
 use crate::quorum::error::QuorumError;
 use crate::quorum::member::Member;
 use crate::quorum::messages::{FetchRequest, Wanted};
+use crate::values::engine_error::EngineError;
 use crate::values::ids::{Epoch, NodeId, Offset};
 use crate::values::position::{EpochEnd, Validity};
 use kraftlog_codecs::names::METADATA_PARTITION_DIR;

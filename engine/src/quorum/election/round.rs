@@ -9,11 +9,11 @@
 //! The votes must then include one of each majority that can have committed a record. In a dynamic quorum,
 //! that may be a majority of the next voter set, which the candidate does not know.
 
-use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
 use crate::quorum::member::Member;
 use crate::quorum::messages::{Answer, Refusal, VoteRequest};
 use crate::values::election::{Election, ReplicaKey, majority_of, one_of_each_majority};
+use crate::values::engine_error::EngineError;
 use crate::values::ids::{NodeId, Offset};
 use crate::values::position::EpochEnd;
 use crate::values::target::target;

@@ -1,13 +1,14 @@
 //! The answers to Vote, BeginQuorumEpoch, and EndQuorumEpoch, with the checks in Kafka's order.
 
-use crate::error::EngineError;
 use crate::quorum::member::Member;
 use crate::quorum::messages::{
     Answer, BeginEpochRequest, Cluster, EndEpochRequest, READ_CONFIRMED, Refusal, VoteRequest,
 };
 use crate::values::election::{Election, ReplicaKey};
+use crate::values::engine_error::EngineError;
 use crate::values::ids::{Epoch, Leader, Offset};
-use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
+use crate::values::outcome::election_error::ElectionError;
+use crate::values::outcome::vote::VoteOutcome;
 use std::time::Duration;
 
 impl Member {
@@ -162,7 +163,7 @@ impl Member {
         if is_possible {
             match self.enter(leader.epoch, Some(leader.node)).await {
                 // The epoch keeps the leader that it has.
-                Err(QuorumWriteError::LeaderKnown { .. } | QuorumWriteError::OwnEpoch { .. }) => {}
+                Err(ElectionError::LeaderKnown { .. } | ElectionError::OwnEpoch { .. }) => {}
                 entered => entered?,
             }
         }

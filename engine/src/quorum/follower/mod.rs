@@ -5,17 +5,16 @@ pub(super) mod subscription;
 use super::error::QuorumError;
 use super::member::Member;
 use super::messages::{Answer, BROKER_NOT_AVAILABLE, FetchReply, FetchRequest, NEW_VOTER, Refusal, Wanted};
-use crate::error::EngineError;
-use crate::log::fetch::{FetchAnswer, FetchError, FetchOutcome};
+use crate::log::fetch::{FetchAnswer, FetchOutcome};
 use crate::log::member_steps::FetchState;
 use crate::log::snapshot::receive::SnapshotReceiver;
 use crate::node::link::FETCH_BYTES;
+use crate::values::engine_error::EngineError;
 use crate::values::ids::{Epoch, Leader};
-use crate::values::outcome::truncate::TruncateError;
+use crate::values::outcome::log_error::LogError;
 use crate::values::position::EpochEnd;
-use crate::values::snapshot::receive_error::SnapshotReceiveError;
+use crate::values::snapshot::error::SnapshotError;
 use crate::values::snapshot::transfer::SnapshotBytes;
-use crate::values::snapshot::write_error::SnapshotWriteError;
 use std::sync::Arc;
 
 /// Copies the log of whichever node leads. Send its [`request`](Follower::request), [`apply`](Follower::apply) the answer, and repeat.
@@ -193,15 +192,13 @@ impl Follower {
     async fn apply_part(&mut self, leader: Leader, part: SnapshotBytes) -> Result<(), EngineError> {
         match self.store(leader, part).await {
             // Another answer has brought the same snapshot, or its records, during the transfer.
-            Err(SnapshotReceiveError::Write(
-                SnapshotWriteError::AlreadyKnown { .. } | SnapshotWriteError::Outdated { .. },
-            )) => Ok(()),
+            Err(SnapshotError::AlreadyKnown { .. } | SnapshotError::Outdated { .. }) => Ok(()),
             stored => Ok(stored?),
         }
     }
 
     /// After an error, the next request asks for records, and the leader offers a snapshot again.
-    async fn store(&mut self, leader: Leader, part: SnapshotBytes) -> Result<(), SnapshotReceiveError> {
+    async fn store(&mut self, leader: Leader, part: SnapshotBytes) -> Result<(), SnapshotError> {
         let Some(transfer) = &mut self.transfer else { unreachable!("only a transfer has a next part") };
         transfer.write(leader, part).await.inspect_err(|_| self.transfer = None)?;
 
@@ -211,9 +208,9 @@ impl Follower {
         Ok(())
     }
 
-    fn explain(&self, error: FetchError, leader: Leader) -> EngineError {
+    fn explain(&self, error: LogError, leader: Leader) -> EngineError {
         match error {
-            FetchError::Truncate(TruncateError::Committed { given, committed }) => {
+            LogError::Committed { given, committed } => {
                 self.member.inner.contact.lock().denied_commit = Some(committed);
                 QuorumError::LeaderLacksCommitted { leader, from: given, committed }.into()
             }

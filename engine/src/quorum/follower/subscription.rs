@@ -8,10 +8,11 @@
 
 use crate::bootstrap::HistoryError;
 use crate::contents::marks::Mark;
-use crate::error::EngineError;
-use crate::log::replay::{Replay, ReplayBatch, ReplayError, Replayed};
+use crate::log::replay::{Replay, ReplayBatch, Replayed};
 use crate::quorum::member::Member;
+use crate::values::engine_error::EngineError;
 use crate::values::ids::{Offset, SnapshotId};
+use crate::values::outcome::log_error::LogError;
 use bytes::Bytes;
 use kraftlog_codecs::batch::{Batch, RecordPosition};
 use kraftlog_codecs::metadata::MetadataRecord;
@@ -124,7 +125,7 @@ impl Subscription {
         }
     }
 
-    async fn step(&mut self) -> Result<(), ReplayError> {
+    async fn step(&mut self) -> Result<(), LogError> {
         match self.cursor.replay.next().await? {
             Replayed::Batch(batch) => self.cursor.rest = Some((batch, RecordPosition::default())),
             Replayed::Snapshot { id, .. } => self.restart(Some(id)),

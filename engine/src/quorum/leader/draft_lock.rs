@@ -10,9 +10,9 @@
 use super::draft::Draft;
 use super::term::Term;
 use crate::contents::observed::{Observed, View};
-use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
 use crate::sync::{AtomicBool, Ordering, ReentrantMutex, ReentrantMutexGuard};
+use crate::values::engine_error::EngineError;
 use std::cell::RefCell;
 use std::time::Duration;
 

@@ -1,12 +1,12 @@
 //! The records of one append in one buffer, and their batches. This needs nothing of the image.
 
 use super::term::Term;
-use crate::error::EngineError;
 use crate::log::leader_batch::LeaderBatch;
 use crate::log::leader_steps::SmallRecords;
 use crate::quorum::error::QuorumError;
 use crate::sync::budget::Share;
 use crate::values::config::LogConfig;
+use crate::values::engine_error::EngineError;
 use crate::values::ids::Offset;
 use crate::values::outcome::append::AppendError;
 use kraftlog_codecs::batch::{HEADER_BYTES, data_record_bytes};

@@ -7,7 +7,6 @@
 use super::term::Term;
 use crate::contents::log::Ends;
 use crate::contents::replicas::Report;
-use crate::error::EngineError;
 use crate::log::fetch::FetchAnswer;
 use crate::quorum::member::Member;
 use crate::quorum::messages::{
@@ -17,9 +16,10 @@ use crate::quorum::messages::{
 use crate::sync::budget::Share;
 use crate::values::config::ANSWER_BYTES_MAX;
 use crate::values::election::{Election, ReplicaKey};
+use crate::values::engine_error::EngineError;
 use crate::values::error::ErrorKind;
 use crate::values::ids::{Offset, SnapshotId};
-use crate::values::snapshot::fault::SnapshotError;
+use crate::values::snapshot::error::SnapshotError;
 use crate::values::snapshot::transfer::SnapshotBytes;
 use futures_util::future::{Either, select};
 use kraftlog_io::IoErrorKind;

@@ -33,9 +33,9 @@
 
 use super::draft::Draft;
 use super::leadership::Leadership;
-use crate::error::EngineError;
 use crate::sync::turn::let_others_run;
 use crate::values::election::ReplicaKey;
+use crate::values::engine_error::EngineError;
 use crate::values::error::ErrorKind;
 use crate::values::ids::Offset;
 use futures_util::future::{Either, select};

@@ -7,8 +7,8 @@
 use super::draft::Draft;
 use super::leader_state::LoaderGoal;
 use super::leadership::Leadership;
-use crate::error::EngineError;
 use crate::sync::turn::let_others_run;
+use crate::values::engine_error::EngineError;
 use std::ops::ControlFlow::{Break, Continue};
 use std::pin::pin;
 use std::time::Duration;

@@ -4,10 +4,10 @@
 
 use crate::contents::log::Ends;
 use crate::contents::replicas::Replicas;
-use crate::error::EngineError;
 use crate::log::handle::MetadataLog;
 use crate::quorum::error::QuorumError;
 use crate::values::election::ReplicaKey;
+use crate::values::engine_error::EngineError;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::append::AppendError;
 use std::fmt::Display;

@@ -7,9 +7,9 @@
 use super::controller_rules::check_support;
 use super::draft::Draft;
 use super::leadership::{Commit, Leadership};
-use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
 use crate::values::election::ReplicaKey;
+use crate::values::engine_error::EngineError;
 use crate::values::ids::{Offset, Voter};
 use crate::values::outcome::control::KRAFT_VERSION_MAX;
 use kraftlog_codecs::control::{ControlRecord, KRaftVersion};

@@ -9,10 +9,10 @@
 
 use super::draft::Draft;
 use super::leadership::{Commit, Leadership};
-use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
 use crate::sync::backoff::Backoff;
 use crate::values::election::ReplicaKey;
+use crate::values::engine_error::EngineError;
 use crate::values::error::ErrorKind;
 use crate::values::ids::{Endpoint, NodeId, Voter, VoterSet};
 use crate::values::outcome::control::KRAFT_VERSION_MAX;

@@ -6,8 +6,8 @@
 use super::draft::Draft;
 use super::encoded::Encoded;
 use super::leadership::Leadership;
-use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
+use crate::values::engine_error::EngineError;
 use crate::values::ids::Offset;
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_image::Image;

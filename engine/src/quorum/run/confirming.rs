@@ -4,10 +4,10 @@
 //! So a slow voter only gets fewer requests, and no read waits for it if the others are a majority.
 
 use super::context::{Calls, Context, first_of};
-use crate::error::EngineError;
 use crate::quorum::leader::leadership::Leadership;
 use crate::quorum::messages::{READ_CONFIRMED, Request, Response, receiver_for_read};
 use crate::values::election::ReplicaKey;
+use crate::values::engine_error::EngineError;
 use crate::values::ids::NodeId;
 use futures_util::future::FutureExt;
 use futures_util::stream::{FuturesUnordered, StreamExt};

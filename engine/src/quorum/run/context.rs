@@ -1,7 +1,6 @@
 //! What the parts of the loop share: the calls of the program, their timeouts, and the handling of errors.
 
 use super::peers::Peer;
-use crate::error::EngineError;
 use crate::node::Timers;
 use crate::quorum::error::QuorumError;
 use crate::quorum::member::Member;
@@ -9,6 +8,7 @@ use crate::quorum::messages::{Answer, FetchReply, FetchRequest, Request, Respons
 use crate::sync::Mutex;
 use crate::sync::backoff::Backoff;
 use crate::sync::turn::let_others_run;
+use crate::values::engine_error::EngineError;
 use crate::values::error::ErrorKind;
 use crate::values::target::target;
 use futures_util::future::{FutureExt, try_join};

@@ -5,12 +5,12 @@
 use super::context::{Calls, Context, FetchResult, first_of};
 use super::peers::Peer;
 use super::probes::{Unserved, find_leader, keep_contact};
-use crate::error::EngineError;
 use crate::log::fetch::FetchAnswer;
 use crate::node::link::{Attempt, Link};
 use crate::quorum::follower::Follower;
 use crate::quorum::messages::{FetchReply, FetchRequest, Wanted};
 use crate::sync::turn::let_others_run;
+use crate::values::engine_error::EngineError;
 use crate::values::target::target;
 use futures_util::future::FutureExt;
 use std::future::pending;

@@ -5,11 +5,11 @@
 
 use super::context::{Calls, Context, first_of};
 use super::fetching;
-use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
 use crate::quorum::leader::leadership::Leadership;
 use crate::quorum::messages::{Request, Response};
 use crate::values::election::Election;
+use crate::values::engine_error::EngineError;
 use crate::values::ids::NodeId;
 use futures_util::future::{Either, select};
 use std::future::poll_fn;

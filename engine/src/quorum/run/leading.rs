@@ -3,12 +3,12 @@
 use super::confirming::confirm_reads;
 use super::context::{Calls, Context, first_of};
 use crate::contents::replicas::Replicas;
-use crate::error::EngineError;
 use crate::quorum::error::QuorumError;
 use crate::quorum::leader::leadership::Leadership;
 use crate::quorum::member::Member;
 use crate::quorum::messages::{EndEpochRequest, Refusal, Request, Response};
 use crate::values::election::ReplicaKey;
+use crate::values::engine_error::EngineError;
 use crate::values::error::ErrorKind;
 use crate::values::ids::Offset;
 use futures_util::future::{Either, join, join_all, select};

@@ -16,7 +16,7 @@ pub use peers::Peer;
 use super::error::QuorumError;
 use super::member::Member;
 use super::messages::{Refusal, Request, Response};
-use crate::error::EngineError;
+use crate::values::engine_error::EngineError;
 use crate::values::target::target;
 use context::{Calls, Context, first_of};
 use futures_util::future::{Either, FutureExt, maybe_done};

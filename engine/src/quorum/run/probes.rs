@@ -4,12 +4,12 @@
 
 use super::context::{Calls, Context};
 use super::peers::Peer;
-use crate::error::EngineError;
 use crate::log::fetch::FetchAnswer;
 use crate::node::link::Attempt;
 use crate::quorum::messages::{BYTES_OF_STORING_PROBE, FetchRequest, Wanted};
 use crate::sync::backoff::Backoff;
 use crate::sync::turn::let_others_run;
+use crate::values::engine_error::EngineError;
 use crate::values::ids::{Epoch, Leader, Offset};
 use crate::values::position::EpochEnd;
 use crate::values::target::target;

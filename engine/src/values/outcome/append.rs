@@ -2,7 +2,7 @@
 
 use crate::values::error::{ErrorKind, Fenced, QueueClosed, io_kind};
 use crate::values::ids::{Epoch, Offset};
-use crate::values::outcome::control::ControlError;
+use crate::values::outcome::control::ControlFault;
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::metadata::NotKnown;
 use kraftlog_io::IoError;
@@ -64,7 +64,7 @@ pub enum AppendError {
     },
     /// A control record that no open would accept.
     #[error("a control record of the append cannot be read by this build")]
-    BadControl(#[from] ControlError),
+    BadControl(#[from] ControlFault),
     /// The batch is larger than a leader may write.
     #[error(
         "the batch has {bytes} bytes and {}",

@@ -3,10 +3,9 @@
 pub(crate) mod append;
 pub(crate) mod close;
 pub(crate) mod control;
-pub(crate) mod delete;
-pub(crate) mod epoch;
+pub(crate) mod election_error;
+pub(crate) mod log_error;
 pub(crate) mod open_error;
 pub(crate) mod open_report;
 pub(crate) mod read;
-pub(crate) mod truncate;
 pub(crate) mod vote;

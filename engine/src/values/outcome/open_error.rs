@@ -1,9 +1,8 @@
 //! Why a log was not opened. Unless the variant says otherwise, no byte of it was changed.
 
-use crate::values::config::LogConfigError;
-use crate::values::error::{ErrorKind, io_kind};
+use crate::values::error::{ErrorKind, backend_kind, io_kind, lock_kind};
 use crate::values::ids::{Epoch, NodeId, Offset};
-use crate::values::outcome::control::ControlError;
+use crate::values::outcome::control::ControlFault;
 use crate::values::snapshot::refusal::SnapshotRefusal;
 use kraftlog_codecs::epochs::EpochsError;
 use kraftlog_codecs::error::DecodeError;
@@ -12,7 +11,7 @@ use kraftlog_codecs::names;
 use kraftlog_codecs::partition_metadata::PartitionMetadataError;
 use kraftlog_codecs::quorum::QuorumStateError;
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_io::IoError;
+use kraftlog_io::{BackendError, IoError, LockError};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
@@ -92,8 +91,30 @@ pub struct ValidAfter {
 #[non_exhaustive]
 pub enum OpenError {
     /// An option is outside its limits.
+    #[error("option {option} is {given}, allowed is {lowest} to {highest}")]
+    #[non_exhaustive]
+    Config {
+        /// Name of the option.
+        option: &'static str,
+        /// The value given.
+        given: u64,
+        /// The smallest value allowed.
+        lowest: u64,
+        /// The largest value allowed.
+        highest: u64,
+    },
+    /// A running node, another tool, or another handle in this process has it, or its lock file cannot be created.
     #[error(transparent)]
-    Config(#[from] LogConfigError),
+    Lock(#[from] LockError),
+    /// The path is that of the log in the directory.
+    #[error("{} belongs to the directory {}; open that one", path.display(), path.parent().unwrap_or(path).display())]
+    OfTheLog {
+        /// The path given.
+        path: PathBuf,
+    },
+    /// The requested back end is not available here, or not at the moment.
+    #[error(transparent)]
+    Backend(#[from] BackendError),
     /// Another handle in this process has the log open.
     #[error("the log in {} is already open in this process; close it first", path.display())]
     AlreadyOpen {
@@ -313,7 +334,7 @@ pub enum OpenError {
     },
     /// A control record with voters or kraft.version is not usable.
     #[error(transparent)]
-    Control(#[from] ControlError),
+    Control(#[from] ControlFault),
     /// The disk is full, and there is no log yet that could be read. Some temporary files may have been
     /// removed.
     #[error("the disk is full; open needs at least {bytes} bytes of free space")]
@@ -429,7 +450,9 @@ impl OpenError {
     /// What the caller can do.
     pub fn kind(&self) -> ErrorKind {
         match self {
-            OpenError::Config(_) => ErrorKind::Invalid,
+            OpenError::Config { .. } | OpenError::OfTheLog { .. } => ErrorKind::Invalid,
+            OpenError::Lock(error) => lock_kind(error),
+            OpenError::Backend(error) => backend_kind(error),
             OpenError::AlreadyOpen { .. } | OpenError::LockLost { .. } => ErrorKind::Locked,
             // The file is intact, so there is nothing to repair.
             OpenError::Snapshot(SnapshotRefusal::SnapshotInvalid { fault, .. })

@@ -1,14 +1,11 @@
 //! The answer to a read.
 
-use crate::values::error::{ErrorKind, Fenced, QueueClosed, io_kind};
-use crate::values::ids::{Epoch, Offset};
+use crate::values::ids::Offset;
 use bytes::Bytes;
 use kraftlog_codecs::batch::{Batches, Record};
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::secrets::Length;
-use kraftlog_io::IoError;
 use std::fmt;
-use std::path::PathBuf;
 
 /// The batches that a read found.
 #[derive(Clone, PartialEq, Eq)]
@@ -61,93 +58,6 @@ impl Fetched {
     /// There is nothing to read at `offset` yet.
     pub(crate) fn nothing(offset: Offset) -> Fetched {
         Fetched { start: offset, next: offset, bytes: Bytes::new() }
-    }
-}
-
-/// Why nothing could be read.
-#[derive(Debug, Clone, thiserror::Error)]
-#[non_exhaustive]
-pub enum ReadError {
-    /// The log does not have this offset.
-    #[error("offset {offset} is not in the log, which starts at {start} and ends at {end}")]
-    OutOfRange {
-        /// The offset asked for.
-        offset: Offset,
-        /// Where the log starts.
-        start: Offset,
-        /// Where it ends.
-        end: Offset,
-    },
-    /// The bytes on disk changed: there is no valid batch any more.
-    #[error(
-        "{} is damaged at byte {position}, where offset {offset} is expected; keep the file and examine it with `kraftlog dump`",
-        path.display()
-    )]
-    CorruptBatch {
-        /// The segment.
-        path: PathBuf,
-        /// Position in the segment.
-        position: u64,
-        /// The offset expected there.
-        offset: Offset,
-        /// What is wrong.
-        #[source]
-        cause: DecodeError,
-    },
-    /// The leader epoch of a batch changed on disk. No CRC covers this field; the history of epochs has the
-    /// correct value.
-    #[error(
-        "{} is damaged at byte {position}: the batch at offset {offset} has leader epoch {found}, but epoch {expected} was written; keep the file and examine it with `kraftlog dump`",
-        path.display()
-    )]
-    WrongEpoch {
-        /// The segment.
-        path: PathBuf,
-        /// Position in the segment.
-        position: u64,
-        /// Base offset of the batch.
-        offset: Offset,
-        /// The epoch on disk.
-        found: Epoch,
-        /// The epoch that was appended.
-        expected: Epoch,
-    },
-    /// The disk failed.
-    #[error(transparent)]
-    Io(#[from] IoError),
-    /// The log is closed.
-    #[error("the log is closed")]
-    Closed,
-    /// A lane of the log has panicked. After any other fence, the log can still be read.
-    #[error(transparent)]
-    Fenced(#[from] Fenced),
-}
-
-impl ReadError {
-    /// What the caller can do.
-    pub fn kind(&self) -> ErrorKind {
-        match self {
-            ReadError::OutOfRange { .. } => ErrorKind::Invalid,
-            ReadError::CorruptBatch { .. } | ReadError::WrongEpoch { .. } => ErrorKind::Corrupt,
-            ReadError::Io(cause) => io_kind(cause),
-            ReadError::Closed | ReadError::Fenced(_) => ErrorKind::Fenced,
-        }
-    }
-
-    /// True if the bytes on disk are damaged.
-    pub(crate) fn is_damage(&self) -> bool {
-        matches!(self, ReadError::CorruptBatch { .. } | ReadError::WrongEpoch { .. })
-    }
-
-    /// True if another try is not likely to help, as after damage or `EIO`.
-    pub(crate) fn is_unreadable(&self) -> bool {
-        self.is_damage() || matches!(self, ReadError::Io(cause) if io_kind(cause) != ErrorKind::Retry)
-    }
-}
-
-impl From<QueueClosed> for ReadError {
-    fn from(closed: QueueClosed) -> ReadError {
-        closed.fenced_or(ReadError::Closed)
     }
 }
 

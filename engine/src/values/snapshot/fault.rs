@@ -1,12 +1,9 @@
-//! What can be wrong with a snapshot file, and the errors of reading one.
+//! What can be wrong with a snapshot file.
 
-use crate::values::error::{ErrorKind, Fenced, QueueClosed, io_kind};
-use crate::values::ids::SnapshotId;
+use crate::values::error::ErrorKind;
 use kraftlog_codecs::batch::BATCH_BYTES_MAX;
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::metadata::NotKnown;
-use kraftlog_io::IoError;
-use std::path::PathBuf;
 
 /// Why a snapshot file cannot be used.
 ///
@@ -129,63 +126,5 @@ impl SnapshotFault {
             } => ErrorKind::Unsupported,
             _ => ErrorKind::Corrupt,
         }
-    }
-}
-
-/// Why a snapshot could not be read.
-#[derive(Debug, Clone, thiserror::Error)]
-#[non_exhaustive]
-pub enum SnapshotError {
-    /// The disk returned an error.
-    #[error(transparent)]
-    Io(#[from] IoError),
-    /// The log has no snapshot with this id, or has it no longer.
-    #[error("snapshot {id} does not exist")]
-    Unknown {
-        /// The id asked for.
-        id: SnapshotId,
-    },
-    /// The file is damaged or incomplete, or only a newer build can read it.
-    #[error("cannot use snapshot {}; if it is damaged, use an older one or fetch it again", path.display())]
-    Invalid {
-        /// The file.
-        path: PathBuf,
-        /// What is wrong with it.
-        #[source]
-        fault: SnapshotFault,
-    },
-    /// The position is not inside the file.
-    #[error("position {position} is outside snapshot {id}, which has {len} bytes")]
-    PositionOutOfRange {
-        /// The snapshot.
-        id: SnapshotId,
-        /// The position asked for.
-        position: u64,
-        /// Length of the file.
-        len: u64,
-    },
-    /// The log was closed.
-    #[error("the log was closed while the snapshot was read")]
-    Closed,
-    /// A lane of the log has panicked. After any other fence, the log can still be read.
-    #[error(transparent)]
-    Fenced(#[from] Fenced),
-}
-
-impl SnapshotError {
-    /// What the caller can do.
-    pub fn kind(&self) -> ErrorKind {
-        match self {
-            SnapshotError::Io(cause) => io_kind(cause),
-            SnapshotError::Unknown { .. } | SnapshotError::PositionOutOfRange { .. } => ErrorKind::Invalid,
-            SnapshotError::Invalid { fault, .. } => fault.kind(),
-            SnapshotError::Closed | SnapshotError::Fenced(_) => ErrorKind::Fenced,
-        }
-    }
-}
-
-impl From<QueueClosed> for SnapshotError {
-    fn from(closed: QueueClosed) -> SnapshotError {
-        closed.fenced_or(SnapshotError::Closed)
     }
 }

@@ -44,7 +44,7 @@ const CALLS: &[(&str, &str)] = &[
     ("writer.freeze", "ok NoMetadataVersion"),
     ("open_snapshot", "ok Closed Unknown"),
     ("reader.next_batch", "ok"),
-    ("delete_before", "ok Closed Unknown"),
+    ("delete_before", "ok Closed UnknownSnapshot"),
     ("clean", "ok Closed"),
     // Reads and waits.
     ("read", "ok Closed OutOfRange"),

@@ -5,7 +5,7 @@ use super::ledger::Election;
 use super::outcome::NoResult;
 use super::quorum::{ME, voter};
 use crate::support::sim_node::state;
-use kraftlog::bare_log::{QuorumWriteError, VoteOutcome};
+use kraftlog::bare_log::{ElectionError, VoteOutcome};
 use kraftlog::{Epoch, EpochEnd, Leader, NodeId, Offset};
 use kraftlog_codecs::quorum::Vote;
 use kraftlog_codecs::uuid::Uuid;
@@ -16,7 +16,7 @@ const GRANTING: [NodeId; 2] = [ME, NodeId(2)];
 #[expect(dead_code, reason = "only the names of the variants are used")]
 enum NoVote {
     Refusal(VoteOutcome),
-    Error(QuorumWriteError),
+    Error(ElectionError),
 }
 
 impl Caller<'_> {

@@ -30,7 +30,7 @@ impl NoResult {
     }
 }
 
-/// The name of the innermost variant, such as `Gap` for `FetchError::Append(AppendError::Gap { .. })`. The cause of a failure is
+/// The name of the innermost variant, such as `Gap` for `LogError::Append(AppendError::Gap { .. })`. The cause of a failure is
 /// left out.
 pub(super) fn variant(value: &impl Debug) -> String {
     let text = format!("{value:?}");
@@ -40,13 +40,22 @@ pub(super) fn variant(value: &impl Debug) -> String {
     let nested = text.split([' ', ')']).next().unwrap_or_default();
 
     let mut innermost = "";
-    for name in nested.split('(').filter(|name| is_variant(name)) {
+    for name in nested.split('(').filter(|name| is_variant(name)).map(usual_name) {
         innermost = name;
         if NoResult::of(name) != NoResult::Refused {
             break;
         }
     }
     innermost.to_owned()
+}
+
+/// The variants for a failed disk and a closed log, whatever the step was.
+fn usual_name(variant: &str) -> &str {
+    match variant {
+        "NotTruncated" | "NotCleaned" | "NotTrimmed" | "VoteNotWritten" | "EpochNotWritten" => "Io",
+        "ClosedDuringRead" => "Closed",
+        other => other,
+    }
 }
 
 /// False for the value in a variant, as in `OldEpoch(Epoch(3))`.

@@ -3,7 +3,7 @@
 use super::caller::{Caller, Rules};
 use super::history::parse;
 use crate::support::chain;
-use kraftlog::bare_log::{Isolation, Replay, ReplayConflict, ReplayError, Replayed, WaitError};
+use kraftlog::bare_log::{Isolation, LogError, Replay, ReplayConflict, Replayed};
 use kraftlog::bootstrap::ReplayedState;
 use kraftlog::loader::{LoadError, Loader};
 use kraftlog::{EpochEnd, Offset};
@@ -85,12 +85,12 @@ impl Caller<'_> {
                 let _ = self.call_with(rules, "committed", offset, self.log.committed(offset)).await;
             }
             1 => {
-                let waiting = async { watch.changed().await.ok_or(WaitError::Closed) };
+                let waiting = async { watch.changed().await.ok_or(LogError::Closed) };
                 let _ = self.call_with(WAITS, "watch.changed", (), waiting).await;
             }
             2 => {
                 let waiting =
-                    async { watch.wait_for(|ends| ends.end > offset).await.ok_or(WaitError::Closed) };
+                    async { watch.wait_for(|ends| ends.end > offset).await.ok_or(LogError::Closed) };
                 let _ = self.call_with(WAITS, "watch.wait_for", offset, waiting).await;
             }
             _ => {}
@@ -110,7 +110,7 @@ impl Caller<'_> {
                     panic!("a record stops the loader of the caller: {}", chain(&error));
                 }
                 if matches!(step, Replayed::CaughtUp(_)) {
-                    return Ok::<_, ReplayError>(());
+                    return Ok::<_, LogError>(());
                 }
             }
         };

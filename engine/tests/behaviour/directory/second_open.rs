@@ -1,7 +1,7 @@
 //! A directory has at most one open log, also if the caller names it by another path.
 
 use crate::support::{append, lead, wait};
-use kraftlog::bare_log::{DirError, MetadataDir, OpenError};
+use kraftlog::bare_log::{MetadataDir, OpenError};
 use kraftlog::{ErrorKind, LogConfig};
 use kraftlog_io::BackendChoice;
 use std::fs;
@@ -13,7 +13,7 @@ on_every_backend! {
         lead(&log, 1, 1);
         let error = place.try_lock().err().unwrap();
         assert_eq!(error.kind(), ErrorKind::Locked);
-        assert!(matches!(error, DirError::Lock(_)), "{error}");
+        assert!(matches!(error, OpenError::Lock(_)), "{error}");
         let error = kraftlog::MetadataLog::open_blocking(dir, LogConfig::default()).err().unwrap();
         assert!(matches!(error, OpenError::AlreadyOpen { .. }), "{error}");
         append(&log, 1, 1).durable_blocking().unwrap();
@@ -28,7 +28,7 @@ on_every_backend! {
         for name in [place.path(), &link, &place.path().join("../").join(place.path().file_name().unwrap())] {
             let error = wait(MetadataDir::open(name, BackendChoice::Portable)).err().unwrap();
             assert_eq!(error.kind(), ErrorKind::Locked);
-            assert!(matches!(error, DirError::Lock(_)), "{error}");
+            assert!(matches!(error, OpenError::Lock(_)), "{error}");
         }
         fs::remove_file(&link).unwrap();
         append(&log, 1, 1).durable_blocking().unwrap();
@@ -41,7 +41,7 @@ fn the_directory_of_the_log_is_not_opened_as_that_of_the_node() {
     let path = tempfile::tempdir().unwrap().path().join("__cluster_metadata-0");
     fs::create_dir_all(&path).unwrap();
     let error = wait(MetadataDir::open(&path, BackendChoice::Portable)).err().unwrap();
-    assert!(matches!(error, DirError::OfTheLog { .. }), "{error}");
+    assert!(matches!(error, OpenError::OfTheLog { .. }), "{error}");
     assert_eq!(fs::read_dir(&path).unwrap().count(), 0);
     fs::remove_dir_all(path.parent().unwrap()).unwrap();
 }

@@ -3,7 +3,7 @@
 use crate::support::follower::{follow, id};
 use crate::support::sim_node::{machine, open, part, try_open};
 use crate::support::snapshots::commit_and_snapshot;
-use kraftlog::bare_log::{Isolation, OpenError, ReadError, Role};
+use kraftlog::bare_log::{Isolation, LogError, OpenError, Role};
 use kraftlog::snapshot::{SnapshotError, SnapshotReader};
 use kraftlog::{Epoch, EpochEnd, FetchAnswer, LogConfig, MetadataLog, Offset};
 use kraftlog_codecs::names::segment_name;
@@ -114,7 +114,7 @@ fn without_a_snapshot_no_records_continue_a_log_that_differs_before_the_start() 
         damage_middle(&machine, &log.snapshot_path(id));
         read_to_damage(log.open_snapshot(id).await.unwrap()).await;
         let fetch = |epoch| log.answer_fetch(EpochEnd { epoch: Epoch(epoch), end_offset: Offset(10) }, 1);
-        assert!(matches!(fetch(1).await, Err(ReadError::OutOfRange { .. })));
+        assert!(matches!(fetch(1).await, Err(LogError::OutOfRange { .. })));
         assert!(matches!(fetch(2).await, Ok(FetchAnswer::Records { .. })));
     });
 }

@@ -3,7 +3,7 @@
 use crate::support::big_batch;
 use crate::support::sim_node::{leader, machine, open, part};
 use kraftlog::bare_log::{Isolation, MetadataDir};
-use kraftlog::snapshot::SnapshotWriteError;
+use kraftlog::snapshot::SnapshotError;
 use kraftlog::{Epoch, ErrorKind, LogConfig, MetadataLog, Offset, SnapshotId};
 use kraftlog_io::Op;
 use kraftlog_io::sim::{Errno, Fault, FileSystem, Latency, Machine, SimDisk};
@@ -31,7 +31,7 @@ fn a_snapshot_that_waits_for_durability_is_woken_by_the_failed_sync() {
         assert_eq!((ends.end, ends.durable_end), (Offset(2), Offset(1)), "written, and its sync is running");
         log.update_high_watermark(Offset(2));
         let refused = log.create_snapshot(SnapshotId::new(2, 1)).await.err().unwrap();
-        assert!(matches!(refused, SnapshotWriteError::Fenced(_)), "{refused}");
+        assert!(matches!(refused, SnapshotError::Fenced(_)), "{refused}");
         assert_eq!(ticket.durable().await.unwrap_err().kind(), ErrorKind::Fenced);
     });
 }

@@ -79,7 +79,7 @@ fn check_later_calls(place: &Place, lane: &str, log: MetadataLog) {
 
     let closed = log.clone().close_blocking();
     assert!(
-        matches!(&closed, Err(kraftlog::bare_log::CloseError::Fenced(fenced)) if fenced.cause.op == Op::RunLane)
+        matches!(&closed, Err(kraftlog::bare_log::LogError::Fenced(fenced)) if fenced.cause.op == Op::RunLane)
     );
     names_panic(lane, closed);
     assert!(place.open().0.durable_end() >= ends.durable_end);

@@ -3,7 +3,7 @@
 use crate::support::sim_node::{DIR, machine};
 use crate::support::start_node;
 use crate::support::wrapped::wrap_lanes;
-use kraftlog::bare_log::{DirError, MetadataDir};
+use kraftlog::bare_log::{MetadataDir, OpenError};
 use kraftlog::node::{NodeConfig, StartError, StartOptions};
 use kraftlog::{ErrorKind, LogConfig, MetadataLog, Offset};
 use kraftlog_io::sim::{Fault, Latency, Machine};
@@ -50,7 +50,7 @@ fn a_cleaning_without_a_thread_names_that_cause_and_works_later() {
 #[test]
 fn only_a_lasting_refusal_of_io_uring_is_unsupported() {
     let failed = |errno: Errno| UringRefusal::Failed(Arc::new(errno.into()));
-    let error = |reason| DirError::from(BackendError::Unsupported { reason });
+    let error = |reason| OpenError::from(BackendError::Unsupported { reason });
 
     let passing = [Errno::MFILE, Errno::NFILE, Errno::AGAIN, Errno::NOMEM, Errno::NOSPC].map(failed);
     for error in passing.into_iter().chain([UringRefusal::NoMemory]).map(error) {

@@ -1,10 +1,8 @@
 //! The files with the bootstrap records, and the transaction that a real Kafka writes from them.
 
 use crate::support::{Place, case, fixtures, lead, wait};
-use kraftlog::bootstrap::{
-    ActivateError, ActivationError, Bootstrap, BootstrapError, BootstrapSource, FileFault, ReplayedState,
-    activate,
-};
+use kraftlog::bare_log::Isolation;
+use kraftlog::bootstrap::{Bootstrap, BootstrapError, BootstrapSource, FileFault, ReplayedState};
 use kraftlog::{Epoch, Offset};
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::metadata::MetadataRecord;
@@ -92,22 +90,28 @@ on_every_backend! {
     }
 
     fn an_unknown_metadata_version_is_refused_at_activation_only(place: &Place) {
-        let found = find(place, None, Some(&case("zero-mv99.hex"))).1.unwrap();
-        assert_eq!(found.metadata_version(), MetadataVersion(99));
-        let error = activate(&ReplayedState::new(), &found, 1).unwrap_err();
-        assert!(matches!(error, ActivationError::UnsupportedMetadataVersion { level: 99, .. }), "{error}");
+        let (dir, found) = find(place, None, Some(&case("zero-mv99.hex")));
+        assert_eq!(found.unwrap().metadata_version(), MetadataVersion(99));
+        let (log, _) = place.at(dir).open();
+        lead(&log, 1, 0);
+        let error = log.activate_blocking(Epoch(1), &ReplayedState::new(), 1).unwrap_err();
+        assert!(matches!(error, BootstrapError::UnsupportedMetadataVersion { level: 99, .. }), "{error}");
         assert!(error.to_string().contains("newer build"), "{error}");
     }
 
     // Expected: the first transaction in the log of a controller that Kafka 4.4.0 formatted and ran.
     fn the_transaction_is_equal_to_that_of_kafka(place: &Place) {
         place.copy_in(&fixtures().join("formatted-4.4.0/standalone/data"));
-        let bootstrap = find_in(place).unwrap();
-        let activation = activate(&ReplayedState::new(), &bootstrap, 1).unwrap();
-        assert_eq!(activation.writes.len(), 1);
-        let texts: Vec<String> = activation.writes[0]
-            .iter()
-            .map(|value| match MetadataRecord::decode(value).unwrap().record {
+        let (log, _) = place.open();
+        lead(&log, 1, 0);
+        let begin = log.end_offset();
+        let activation = log.activate_blocking(Epoch(1), &ReplayedState::new(), 1).unwrap();
+
+        let one_batch = wait(log.read(begin, Isolation::Uncommitted, 1)).unwrap();
+        assert_eq!(one_batch.next, log.end_offset());
+        let texts: Vec<String> = one_batch
+            .records()
+            .map(|record| match MetadataRecord::decode(record.unwrap().payload()).unwrap().record {
                 MetadataRecord::BeginTransaction(begin) => format!("begin {}", begin.name.unwrap()),
                 MetadataRecord::FeatureLevel(f) => format!("{}={}", f.name, f.feature_level),
                 MetadataRecord::Config(c) => {
@@ -152,7 +156,7 @@ on_every_backend! {
 
         // A second bootstrap would reset the features of a running cluster.
         let error = log.activate_blocking(Epoch(1), &ReplayedState::new(), 1).unwrap_err();
-        assert!(matches!(error, ActivateError::NotReplayed { offset } if offset == begin), "{error}");
+        assert!(matches!(error, BootstrapError::NotReplayed { offset } if offset == begin), "{error}");
         assert_eq!(log.end_offset(), activated.end_offset);
 
         let (mut replayed, mut steps) = (ReplayedState::new(), log.replay(None));
@@ -171,7 +175,7 @@ on_every_backend! {
         wait(log.initialize_leader_epoch(Epoch(2))).unwrap();
         // A loader that stopped early could miss an open transaction, and the next appends would be lost with it.
         let error = log.activate_blocking(Epoch(2), &replayed, 1).unwrap_err();
-        assert!(matches!(error, ActivateError::NotReplayed { .. }), "{error}");
+        assert!(matches!(error, BootstrapError::NotReplayed { .. }), "{error}");
         replayed.apply(&caught_up).unwrap();
         let activated = log.activate_blocking(Epoch(2), &replayed, 1).unwrap();
         assert_eq!((activated.bootstrapped, activated.end_offset), (false, log.end_offset()));
@@ -181,11 +185,9 @@ on_every_backend! {
     fn debug_output_does_not_contain_the_keys_of_scram_users(place: &Place) {
         place.copy_in(&fixtures().join("formatted-4.4.0/scram/data"));
         let bootstrap = find_in(place).unwrap();
-        let activation = activate(&ReplayedState::new(), &bootstrap, 1).unwrap();
         // The first bytes of the stored key of alice, as `Debug` prints a list of bytes.
         assert!(format!("{:?}", bootstrap.records()).contains("46, 123, 94, 254"));
-        for text in [format!("{bootstrap:?}"), format!("{activation:?}")] {
-            assert!(!text.contains("46, 123, 94, 254"), "{text}");
-        }
+        let text = format!("{bootstrap:?}");
+        assert!(!text.contains("46, 123, 94, 254"), "{text}");
     }
 }

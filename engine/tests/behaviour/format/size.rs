@@ -2,9 +2,7 @@
 
 use crate::support::{lead, sim_node, wait};
 use kraftlog::bare_log::{AppendError, Isolation, MetadataDir};
-use kraftlog::bootstrap::{
-    ActivateError, BootstrapError, BootstrapTooLarge, FileFault, KafkaLimit, ReplayedState,
-};
+use kraftlog::bootstrap::{BootstrapError, BootstrapTooLarge, FileFault, KafkaLimit, ReplayedState};
 use kraftlog::format::{FormatError, FormatPlan, FormatRequest, QuorumArgument};
 use kraftlog::node::NodeConfig;
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
@@ -249,7 +247,7 @@ fn a_bootstrap_of_several_batches_reports_a_full_disk() {
 
     machine.disk().set_capacity(Some(sim_node::used_bytes(machine.disk())));
     let error = log.activate_blocking(Epoch(1), &ReplayedState::new(), 1).unwrap_err();
-    assert!(matches!(error, ActivateError::Append(AppendError::NoSpace { .. })), "{error:?}");
+    assert!(matches!(error, BootstrapError::Append(AppendError::NoSpace { .. })), "{error:?}");
 }
 
 #[test]
@@ -278,6 +276,6 @@ fn a_checkpoint_that_changes_after_its_check_is_not_appended() {
 
     let end = log.end_offset();
     let error = log.activate_blocking(Epoch(1), &ReplayedState::new(), 1).unwrap_err();
-    let ActivateError::Bootstrap(BootstrapError::Invalid { fault, .. }) = error else { panic!("{error:?}") };
+    let BootstrapError::Invalid { fault, .. } = error else { panic!("{error:?}") };
     assert_eq!((fault, log.end_offset()), (FileFault::Changed, end));
 }

@@ -6,8 +6,8 @@
 use crate::support::follower::{file, id, receive};
 use crate::support::snapshots::{checkpoint_names, commit_and_snapshot};
 use crate::support::{NO_OP, Place, append_from_leader, batch, batch_at, wait};
-use kraftlog::bare_log::{DeleteError, Isolation, OpenError, Validity};
-use kraftlog::snapshot::{SnapshotRefusal, SnapshotWriteError};
+use kraftlog::bare_log::{Isolation, LogError, OpenError, Validity};
+use kraftlog::snapshot::{SnapshotError, SnapshotRefusal};
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, Preallocation, SnapshotId};
 
 /// Older than any retention.
@@ -145,7 +145,7 @@ on_every_backend! {
         assert_eq!(wait(log.delete_before(id(5, 1))).unwrap(), Offset(5));
 
         let refusal = log.create_snapshot_blocking(id(4, 1)).err().unwrap();
-        assert!(matches!(refusal, SnapshotWriteError::Outdated { .. }), "{refusal}");
+        assert!(matches!(refusal, SnapshotError::Outdated { .. }), "{refusal}");
         assert_eq!(checkpoint_names(place), [5, 6].map(|end| format!("{}.checkpoint", id(end, 1))));
     }
 
@@ -165,9 +165,9 @@ on_every_backend! {
         log.update_high_watermark(Offset(10));
 
         let refusal = log.create_snapshot_blocking(id(20, 1)).err().unwrap();
-        assert!(matches!(refusal, SnapshotWriteError::AboveHighWatermark { .. }), "{refusal}");
+        assert!(matches!(refusal, SnapshotError::AboveHighWatermark { .. }), "{refusal}");
         let refusal = wait(log.delete_before(id(20, 1))).unwrap_err();
-        assert!(matches!(refusal, DeleteError::Unknown { .. }), "{refusal}");
+        assert!(matches!(refusal, LogError::UnknownSnapshot { .. }), "{refusal}");
         assert_eq!(wait(log.read(Offset(0), Isolation::Committed, 1)).unwrap().start, Offset(0));
 
         // Kafka keeps its high watermark, and so refuses the removal. This difference is in `docs/differences.md`.

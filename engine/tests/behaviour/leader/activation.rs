@@ -6,7 +6,7 @@ use crate::support::sim_node::{begin_and_drop, both, leader, machine, part, try_
 use crate::support::snapshots::snapshot_file;
 use crate::support::{NO_OP, voters_batch};
 use kraftlog::bare_log::{AppendError, Replayed};
-use kraftlog::bootstrap::{ActivateError, ActivationError, BootstrapTooLarge, ReplayedState};
+use kraftlog::bootstrap::{BootstrapError, BootstrapTooLarge, ReplayedState};
 use kraftlog::loader::Loader;
 use kraftlog::snapshot::{Head, SnapshotEncoder};
 use kraftlog::{Epoch, LogConfig, MetadataLog, NodeId, Offset};
@@ -69,7 +69,7 @@ fn a_state_from_before_the_log_start_is_refused() {
         log.initialize_leader_epoch(Epoch(10)).await.unwrap();
 
         let refused = log.activate(Epoch(10), &old, 1).await.unwrap_err();
-        assert!(matches!(refused, ActivateError::NotReplayed { offset: Offset(100) }), "{refused}");
+        assert!(matches!(refused, BootstrapError::NotReplayed { offset: Offset(100) }), "{refused}");
         assert_eq!(log.end_offset(), Offset(100));
     });
 }
@@ -109,11 +109,11 @@ fn role_and_queue_are_checked_also_if_there_is_nothing_to_append() {
 
         drop(log.append_records(EPOCH, [begin()]).unwrap());
         let refused = log.activate(EPOCH, &state, 1).await.unwrap_err();
-        assert!(matches!(refused, ActivateError::NotReplayed { offset: Offset(1) }), "{refused}");
+        assert!(matches!(refused, BootstrapError::NotReplayed { offset: Offset(1) }), "{refused}");
 
         begin_and_drop(log.follow(Epoch(2), NodeId(2))).await;
         let refused = log.activate(EPOCH, &state, 1).await.unwrap_err();
-        assert!(matches!(refused, ActivateError::Append(AppendError::WrongEpoch { .. })), "{refused}");
+        assert!(matches!(refused, BootstrapError::Append(AppendError::WrongEpoch { .. })), "{refused}");
     });
 }
 
@@ -139,7 +139,7 @@ fn only_a_control_batch_may_come_between_the_batches_of_a_bootstrap() {
                 assert!(loaded(&log).await.metadata_version().is_some());
             } else {
                 assert!(
-                    matches!(activated, Err(ActivateError::NotReplayed { offset }) if offset == between.first)
+                    matches!(activated, Err(BootstrapError::NotReplayed { offset }) if offset == between.first)
                 );
             }
         });
@@ -154,7 +154,7 @@ fn a_record_that_an_append_would_refuse_is_found_before_the_first_append() {
         let log = leader_with(&machine, |config| config.batch_records_max = 10).await;
         let refused = log.activate(EPOCH, &ReplayedState::new(), 1).await.unwrap_err();
         assert!(
-            matches!(refused, ActivateError::Append(AppendError::BadRecord { index: 51, .. })),
+            matches!(refused, BootstrapError::Append(AppendError::BadRecord { index: 51, .. })),
             "{refused}"
         );
 
@@ -195,10 +195,7 @@ fn a_bootstrap_keeps_each_limit_of_the_log_or_appends_nothing() {
             let (Err(refused), end) = activate(records, bytes, segment_bytes).await else {
                 return outcomes[0] += 1;
             };
-            let is_limit = matches!(
-                refused,
-                ActivateError::Refused(ActivationError::TooLarge(BootstrapTooLarge::Limits { .. }))
-            );
+            let is_limit = matches!(refused, BootstrapError::TooLarge(BootstrapTooLarge::Limits { .. }));
             assert!(
                 is_limit && end == Offset(is_interrupted.into()),
                 "{records}, {bytes}, {segment_bytes}: {refused}"
@@ -218,7 +215,7 @@ fn one_record_above_the_limit_of_the_log_is_found_before_the_first_append() {
     machine.block_on(async {
         let log = leader_with(&machine, |config| config.batch_bytes_max = 400).await;
         let refused = log.activate(EPOCH, &ReplayedState::new(), 1).await.unwrap_err();
-        assert!(matches!(refused, ActivateError::Refused(ActivationError::TooLarge(_))), "{refused}");
+        assert!(matches!(refused, BootstrapError::TooLarge(_)), "{refused}");
 
         log.flush().await.unwrap();
         assert_eq!(log.end_offset(), Offset(0));
@@ -231,9 +228,7 @@ fn without_transactions_all_records_must_fit_into_one_batch_of_the_log() {
     machine.block_on(async {
         let log = leader_with(&machine, |config| config.batch_records_max = 20).await;
         let refused = log.activate(EPOCH, &ReplayedState::new(), 1).await.unwrap_err();
-        let ActivateError::Refused(ActivationError::TooLarge(too_large)) = refused else {
-            panic!("{refused}")
-        };
+        let BootstrapError::TooLarge(too_large) = refused else { panic!("{refused}") };
         assert!(
             matches!(too_large, BootstrapTooLarge::Limits { records: 21, records_max: 20, .. }),
             "{too_large}"

@@ -1,7 +1,7 @@
 //! Epochs that are begun while others append.
 
 use crate::support::{batch, chain};
-use kraftlog::bare_log::{AppendError, EpochError, MetadataDir};
+use kraftlog::bare_log::{AppendError, ElectionError, MetadataDir};
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
 use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
 use std::future::{Future, poll_fn};
@@ -70,7 +70,7 @@ fn an_epoch_is_not_begun_when_a_newer_one_comes_meanwhile() {
             newer.durable().await.unwrap();
             begun.await
         };
-        assert!(matches!(begun, Err(EpochError::NotAbove { .. })), "{begun:?}");
+        assert!(matches!(begun, Err(ElectionError::NotAbove { .. })), "{begun:?}");
         let refused = log.append_as_leader(Epoch(5), batch(0, 5, 1)).err();
         assert!(matches!(refused, Some(AppendError::WrongEpoch { .. })), "{refused:?}");
         assert_eq!(log.last_epoch(), Epoch(7));

@@ -1,7 +1,7 @@
 //! Who may append, from the vote to the end of a leadership.
 
 use crate::support::{NO_OP, append, batch, case, fixtures, lead, wait};
-use kraftlog::bare_log::{AppendError, EpochError, WaitError};
+use kraftlog::bare_log::{AppendError, ElectionError, LogError};
 use kraftlog::{Epoch, ErrorKind, LogConfig, MetadataLog, NodeId, Offset, Voter};
 use kraftlog_codecs::batch::patch_offset_and_epoch;
 use kraftlog_codecs::quorum::{QuorumState, VersionData};
@@ -35,7 +35,7 @@ on_every_backend! {
     fn an_epoch_is_not_begun_before_the_leadership_is_recorded(place: &Place) {
         let (log, _) = controller(place);
         let error = wait(log.initialize_leader_epoch(Epoch(1))).unwrap_err();
-        assert!(matches!(error, EpochError::NotRecorded { .. }), "{error}");
+        assert!(matches!(error, ElectionError::NotRecorded { .. }), "{error}");
         let error = log.append_records(Epoch(1), [NO_OP]).unwrap_err();
         assert!(matches!(error, AppendError::WrongEpoch { led: None, .. }), "{error}");
     }
@@ -134,7 +134,7 @@ on_every_backend! {
         place.run(log.committed(appended.end())).unwrap();
         let clone = log.clone();
         log.close_blocking().unwrap();
-        assert!(matches!(place.run(clone.committed(Offset(3))), Err(WaitError::Closed)));
+        assert!(matches!(place.run(clone.committed(Offset(3))), Err(LogError::Closed)));
     }
 
     // "hello" was acknowledged, and an empty record stopped the program.

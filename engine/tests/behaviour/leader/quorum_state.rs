@@ -2,7 +2,7 @@
 
 use crate::support::sim_node::node_1;
 use crate::support::{voters, voters_batch, wait};
-use kraftlog::bare_log::{EpochError, QuorumWriteError};
+use kraftlog::bare_log::ElectionError;
 use kraftlog::{Epoch, ErrorKind, LogConfig, NodeId, Offset};
 use kraftlog_codecs::quorum::{QuorumState, VersionData, Vote};
 use kraftlog_codecs::uuid::Uuid;
@@ -65,7 +65,7 @@ on_every_backend! {
         drop(log);
         let (log, _) = place.open_with(config);
         let error = wait(log.initialize_leader_epoch(Epoch(5))).unwrap_err();
-        assert!(matches!(error, EpochError::LedBefore { led: Epoch(5), .. }), "{error}");
+        assert!(matches!(error, ElectionError::LedBefore { led: Epoch(5), .. }), "{error}");
         wait(log.quorum_state().write(&QuorumState { leader_id: Some(1), ..voted(6, None) })).unwrap();
         wait(log.initialize_leader_epoch(Epoch(6))).unwrap();
     }
@@ -83,7 +83,7 @@ on_every_backend! {
             voted(7, None),
         ] {
             let error = wait(file.write(&refused)).unwrap_err();
-            assert!(matches!(error, QuorumWriteError::LeaderKnown { epoch: 7, stored: 2 }), "{error}");
+            assert!(matches!(error, ElectionError::LeaderKnown { epoch: 7, stored: 2 }), "{error}");
         }
     }
 
@@ -112,7 +112,7 @@ on_every_backend! {
             QuorumState { voted: other_directory, version_data: version_0.clone(), ..voted(5, None) },
         ] {
             let error = wait(file.write(&refused)).unwrap_err();
-            assert!(matches!(error, QuorumWriteError::LeaderKnown { epoch: 5, stored: 2 }), "{error}");
+            assert!(matches!(error, ElectionError::LeaderKnown { epoch: 5, stored: 2 }), "{error}");
         }
 
         // The leader may have truncated the upgrade of kraft.version.
@@ -155,7 +155,7 @@ on_every_backend! {
         wait(file.write(&QuorumState { leader_id: Some(2), ..voted(5, Some(3)) })).unwrap();
 
         let error = wait(file.write(&voted(5, Some(3)))).unwrap_err();
-        assert!(matches!(error, QuorumWriteError::LeaderKnown { epoch: 5, stored: 2 }), "{error}");
+        assert!(matches!(error, ElectionError::LeaderKnown { epoch: 5, stored: 2 }), "{error}");
     }
 
     fn without_a_node_id_only_the_very_same_vote_is_repeated(place: &Place) {
@@ -168,7 +168,7 @@ on_every_backend! {
 
         let other_directory = Some(Vote { id: 3, directory_id: Uuid([8; 16]) });
         let error = wait(file.write(&QuorumState { voted: other_directory, ..voted(5, None) })).unwrap_err();
-        assert!(matches!(error, QuorumWriteError::LeaderKnown { epoch: 5, stored: 2 }), "{error}");
+        assert!(matches!(error, ElectionError::LeaderKnown { epoch: 5, stored: 2 }), "{error}");
     }
 
     // Version 0 has no directory ids. After a state of this version and a restart, a node could vote for the same candidate with
@@ -185,10 +185,10 @@ on_every_backend! {
         wait(file.write(&vote(7, VersionData::V1))).unwrap();
         for directory in [0, 7] {
             let error = wait(file.write(&vote(directory, version_0()))).unwrap_err();
-            assert!(matches!(error, QuorumWriteError::DirectoryLeftOut { epoch: 7, stored: 3 }), "{error}");
+            assert!(matches!(error, ElectionError::DirectoryLeftOut { epoch: 7, stored: 3 }), "{error}");
         }
         let error = wait(file.write(&vote(8, VersionData::V1))).unwrap_err();
-        assert!(matches!(error, QuorumWriteError::VotedAlready { epoch: 7, .. }), "{error}");
+        assert!(matches!(error, ElectionError::VotedAlready { epoch: 7, .. }), "{error}");
         wait(file.write(&vote(7, VersionData::V1))).unwrap();
     }
 }

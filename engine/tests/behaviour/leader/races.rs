@@ -3,8 +3,8 @@
 use crate::support::follower::{follow, id, leader};
 use crate::support::sim_node::{begin_and_drop, both, machine, node_1, open, part, state, try_open};
 use crate::support::{append_from_leader, batch, voters};
-use kraftlog::bare_log::{AppendError, FetchError, Isolation};
-use kraftlog::bootstrap::{ActivateError, ReplayedState};
+use kraftlog::bare_log::{AppendError, Isolation, LogError};
+use kraftlog::bootstrap::{BootstrapError, ReplayedState};
 use kraftlog::{Epoch, EpochEnd, FetchAnswer, LogConfig, NodeId, Offset, Voter};
 use kraftlog_codecs::batch::Batches;
 use kraftlog_codecs::quorum::{QuorumState, VersionData, Vote};
@@ -217,7 +217,7 @@ fn two_activations_of_one_leader_write_the_first_records_once() {
         let (first, second) = both(log.activate(Epoch(1), &new, 1), log.activate(Epoch(1), &new, 1)).await;
         let refused = [first.is_err(), second.is_err()];
         assert!(refused == [false, true] || refused == [true, false], "{first:?}, {second:?}");
-        assert!(matches!(first.and(second), Err(ActivateError::NotReplayed { .. })));
+        assert!(matches!(first.and(second), Err(BootstrapError::NotReplayed { .. })));
         // Kafka could not read a second Begin record.
         let records = log.read(Offset(1), Isolation::Uncommitted, 1 << 20).await.unwrap();
         assert_eq!(Batches::new(&records.bytes).count(), 1);
@@ -263,7 +263,7 @@ fn answers_of_the_old_leader_are_refused_while_a_vote_is_written() {
             follow(&log, 1, 0..5).await;
             begin_and_drop(log.quorum_state().write(&state(2, None, Some(2)))).await;
             let refused = log.apply_fetch(leader(1), log.position(), answer).await.unwrap_err();
-            assert!(matches!(refused, FetchError::Append(AppendError::NotFollowing { .. })), "{refused}");
+            assert!(matches!(refused, LogError::Append(AppendError::NotFollowing { .. })), "{refused}");
             assert!(refused.to_string().contains("ignore this late answer"), "{refused}");
             log.flush().await.unwrap();
             assert_eq!(log.end_offset(), Offset(5));

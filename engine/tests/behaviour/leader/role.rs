@@ -3,11 +3,8 @@
 use crate::support::follower::{follow, id, leader};
 use crate::support::sim_node::{DIR, machine, node_1, open, part, state, try_open};
 use crate::support::{NO_OP, batch, voters};
-use kraftlog::bare_log::{
-    AppendError, EpochError, FetchError, FetchOutcome, LeadError, LeaderChangeError, OpenError,
-    QuorumWriteError,
-};
-use kraftlog::snapshot::SnapshotReceiveError;
+use kraftlog::bare_log::{AppendError, ElectionError, FetchOutcome, LogError, OpenError};
+use kraftlog::snapshot::SnapshotError;
 use kraftlog::{
     Bytes, Epoch, EpochEnd, FetchAnswer, LogConfig, MetadataLog, NodeId, Offset, Voter, VoterSet,
 };
@@ -40,17 +37,17 @@ fn the_directory_of_a_voter_is_led_only_after_an_election() {
     machine.block_on(async {
         let log = open_with_voters(&machine, &[1, 2, 3]).await;
         let refused = log.initialize_leader_epoch(Epoch(1)).await.unwrap_err();
-        assert!(matches!(refused, EpochError::NotRecorded { node: NodeId(2), .. }), "{refused}");
+        assert!(matches!(refused, ElectionError::NotRecorded { node: NodeId(2), .. }), "{refused}");
         assert!(matches!(
             log.become_leader(Epoch(1), &voter(3), &[]).await,
-            Err(LeadError::OtherNode { .. })
+            Err(ElectionError::OtherNode { .. })
         ));
 
         log.quorum_state().write(&state(1, Some(2), None)).await.unwrap();
         log.initialize_leader_epoch(Epoch(1)).await.unwrap();
         assert!(matches!(
             log.append_leader_change(Epoch(1), &voter(3), &[]),
-            Err(LeaderChangeError::OtherNode { .. })
+            Err(ElectionError::OtherNode { .. })
         ));
         log.become_leader(Epoch(2), &voter(2), &[NodeId(2)]).await.unwrap().durable().await.unwrap();
     });
@@ -62,7 +59,7 @@ fn a_damaged_identity_does_not_make_a_scratch_directory() {
     machine.disk().write(&Path::new(DIR).join("meta.properties"), b"").unwrap();
     machine.block_on(async {
         let log = open_with_voters(&machine, &[1, 2, 3]).await;
-        assert!(matches!(log.initialize_leader_epoch(Epoch(1)).await, Err(EpochError::NoNodeId { .. })));
+        assert!(matches!(log.initialize_leader_epoch(Epoch(1)).await, Err(ElectionError::NoNodeId { .. })));
         log.become_leader(Epoch(1), &voter(2), &[NodeId(2)]).await.unwrap().durable().await.unwrap();
     });
 }
@@ -117,7 +114,7 @@ fn a_log_without_a_node_id_leads_no_epoch_that_has_another_leader() {
         let is_taken = async |log: &MetadataLog, epoch| {
             matches!(
                 log.initialize_leader_epoch(Epoch(epoch)).await,
-                Err(EpochError::HasLeader { leader: NodeId(1), .. })
+                Err(ElectionError::HasLeader { leader: NodeId(1), .. })
             )
         };
         let log = open(&machine).await;
@@ -133,7 +130,7 @@ fn a_log_without_a_node_id_leads_no_epoch_that_has_another_leader() {
         log.initialize_leader_epoch(Epoch(6)).await.unwrap();
 
         log.initialize_leader_epoch(Epoch(7)).await.unwrap();
-        assert!(matches!(log.follow(Epoch(7), NodeId(1)).await, Err(QuorumWriteError::OwnEpoch { .. })));
+        assert!(matches!(log.follow(Epoch(7), NodeId(1)).await, Err(ElectionError::OwnEpoch { .. })));
         log.append_records(Epoch(7), [NO_OP]).unwrap().durable().await.unwrap();
     });
 }
@@ -160,7 +157,7 @@ fn a_node_is_in_the_epoch_of_its_log_if_its_vote_is_outdated_or_missing() {
 
             let has_node_id = config.node_id.is_some();
             let log = try_open(&machine, config).await.unwrap().0;
-            let goes_down = |result| matches!(result, Err(QuorumWriteError::EpochGoesDown { stored: 3, .. }));
+            let goes_down = |result| matches!(result, Err(ElectionError::EpochGoesDown { stored: 3, .. }));
 
             // The program of a scratch directory stores what it likes, and the log still refuses that leader.
             let written = log.quorum_state().write(&state(2, Some(3), None)).await;
@@ -174,17 +171,17 @@ fn a_node_is_in_the_epoch_of_its_log_if_its_vote_is_outdated_or_missing() {
                 FetchAnswer::Records { bytes: Bytes::new(), high_watermark: Offset(4) },
             ] {
                 let refused = log.apply_fetch(leader(2), asked, answer).await.unwrap_err();
-                let FetchError::Append(AppendError::NotFollowing { recorded, .. }) = refused else {
+                let LogError::Append(AppendError::NotFollowing { recorded, .. }) = refused else {
                     panic!("{refused}")
                 };
                 assert_eq!(recorded, Some(Epoch(3)));
             }
             assert!(matches!(
                 log.store_snapshot(id(2, 1), leader(2)).await,
-                Err(SnapshotReceiveError::NotFollowing { .. })
+                Err(SnapshotError::NotFollowing { .. })
             ));
             let refused = log.become_leader(Epoch(3), &voter(1), &[NodeId(1)]).await.unwrap_err();
-            assert!(matches!(refused, LeadError::Epoch(EpochError::NotAbove { .. })), "{refused}");
+            assert!(matches!(refused, ElectionError::NotAbove { .. }), "{refused}");
 
             assert!(machine.disk().files() == before && log.high_watermark() == Offset(0));
             log.follow(Epoch(3), NodeId(2)).await.unwrap();
@@ -215,9 +212,9 @@ fn the_id_minus_one_keeps_no_real_leader_or_candidate_out() {
     let machine = machine(Latency::None);
     machine.block_on(async {
         let log = open_with_voters(&machine, &[-1]).await;
-        assert!(matches!(log.follow(Epoch(5), NodeId(-1)).await, Err(QuorumWriteError::NegativeId { .. })));
+        assert!(matches!(log.follow(Epoch(5), NodeId(-1)).await, Err(ElectionError::NegativeId { .. })));
         let refused = log.become_leader(Epoch(5), &voter(-1), &[]).await.unwrap_err();
-        assert!(matches!(refused, LeadError::Vote(QuorumWriteError::NegativeId { .. })), "{refused}");
+        assert!(matches!(refused, ElectionError::NegativeId { .. }), "{refused}");
 
         log.close().await.unwrap();
 
@@ -237,7 +234,7 @@ fn a_leader_takes_no_high_watermark_from_the_answer_to_a_fetch() {
 
         let answer = FetchAnswer::Records { bytes: Bytes::new(), high_watermark: Offset(1) };
         let refused = log.apply_fetch(leader(1), log.position(), answer).await.unwrap_err();
-        assert!(matches!(refused, FetchError::Append(AppendError::IsLeader { .. })), "{refused}");
+        assert!(matches!(refused, LogError::Append(AppendError::IsLeader { .. })), "{refused}");
         assert_eq!(log.high_watermark(), Offset(0));
     });
 }

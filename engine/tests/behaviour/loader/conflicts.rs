@@ -4,8 +4,8 @@ use crate::support::follower::id;
 use crate::support::sim_node::{machine, try_open};
 use crate::support::snapshots::write_snapshot;
 use crate::support::{batch, big_batch, case, chain, lead, wait};
-use kraftlog::bare_log::{DeleteError, ReplayConflict, Replayed};
-use kraftlog::snapshot::SnapshotWriteError;
+use kraftlog::bare_log::{LogError, ReplayConflict, Replayed};
+use kraftlog::snapshot::SnapshotError;
 use kraftlog::{Epoch, LogConfig, Offset};
 use kraftlog_codecs::index::OffsetIndex;
 use kraftlog_io::Op;
@@ -71,10 +71,10 @@ on_every_backend! {
         log.report_conflict(conflict(6));
         let before = place.names(&place.part());
         let refused = write_snapshot(&log, id(7, 1)).unwrap_err();
-        assert!(matches!(refused, SnapshotWriteError::Conflict { .. }) && chain(&refused).contains("offset 5 "), "{}", chain(&refused));
+        assert!(matches!(refused, SnapshotError::Conflict { .. }) && chain(&refused).contains("offset 5 "), "{}", chain(&refused));
         for refused in [wait(log.clean()), wait(log.delete_before(id(5, 1)))] {
             let refused = refused.unwrap_err();
-            assert!(matches!(refused, DeleteError::Conflict(_)) && chain(&refused).contains("offset 5 "), "{}", chain(&refused));
+            assert!(matches!(refused, LogError::Conflict(_)) && chain(&refused).contains("offset 5 "), "{}", chain(&refused));
         }
         assert_eq!(log.metrics().cleanings_failed(), 2);
         assert_eq!(place.names(&place.part()), before);
@@ -104,7 +104,7 @@ fn a_conflict_stops_a_snapshot_and_a_cleaning_that_have_begun() {
         let writer = log.create_snapshot(id(7, 1)).await.unwrap();
         log.report_conflict(conflict(6));
         let refused = writer.freeze().await.unwrap_err();
-        assert!(matches!(refused, SnapshotWriteError::Conflict { .. }), "{refused}");
+        assert!(matches!(refused, SnapshotError::Conflict { .. }), "{refused}");
         assert_eq!(log.latest_snapshot(), Some(id(5, 1)));
         log.close().await.unwrap();
 
@@ -120,7 +120,7 @@ fn a_conflict_stops_a_snapshot_and_a_cleaning_that_have_begun() {
         });
         let refused = log.delete_before(id(5, 1)).await;
         machine.disk().clear_hook();
-        assert!(matches!(refused, Err(DeleteError::Conflict(_))), "{refused:?}");
+        assert!(matches!(refused, Err(LogError::Conflict(_))), "{refused:?}");
         assert_eq!(log.start_offset(), Offset(0));
     });
 }

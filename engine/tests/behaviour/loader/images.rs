@@ -4,8 +4,8 @@ use crate::support::records::{abort, begin, cluster_id, end, value, version};
 use crate::support::{Place, broker_config, lead};
 use kraftlog::image::{Conflict, Image, WriteError};
 use kraftlog::loader::{LoadError, Loader};
-use kraftlog::node::{LearnError, Node, StartOptions};
-use kraftlog::snapshot::SnapshotWriteError::InsideTransaction;
+use kraftlog::node::{Node, StartError, StartOptions};
+use kraftlog::snapshot::SnapshotError::InsideTransaction;
 use kraftlog::snapshot::checkpoint_path;
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
 use kraftlog_codecs::features::MetadataVersion;
@@ -129,7 +129,7 @@ on_every_backend! {
         lead(&log, 1, 0);
         commit(&log, &[version(WITH_ID), cluster_id(ID), topic(1)]);
         let error = place.run(Loader::start(&node, &log).unwrap().next()).unwrap_err();
-        assert!(matches!(&error, LoadError::ClusterId(cause) if matches!(**cause, LearnError::Mismatch { .. })), "{error}");
+        assert!(matches!(&error, LoadError::ClusterId(cause) if matches!(**cause, StartError::OtherCluster { .. })), "{error}");
     }
 
     fn a_conflict_stops_the_loader_and_the_log_keeps_its_records(place: &Place) {

@@ -3,7 +3,7 @@
 use crate::support::follower::begin;
 use crate::support::snapshots::*;
 use crate::support::{Place, append, fixtures, lead, wait};
-use kraftlog::bare_log::{MetadataDir, Replay, ReplayError, Replayed};
+use kraftlog::bare_log::{LogError, MetadataDir, Replay, Replayed};
 use kraftlog::snapshot::{SnapshotFault, SnapshotRefusal};
 use kraftlog::{Epoch, ErrorKind, LogConfig, MetadataLog, NodeId, Offset, SnapshotId};
 use kraftlog_codecs::metadata::MetadataRecord;
@@ -47,7 +47,7 @@ fn seen(step: Replayed) -> Seen {
     }
 }
 
-async fn step(replay: &mut Replay) -> Result<Seen, ReplayError> {
+async fn step(replay: &mut Replay) -> Result<Seen, LogError> {
     replay.next().await.map(seen)
 }
 
@@ -70,7 +70,7 @@ fn log_records(numbers: &[u16]) -> Seen {
 }
 
 /// Polls the next step once. The poll runs on its own thread, so that an endless loop fails the test.
-fn poll_once(mut replay: Replay) -> (Replay, Poll<Result<Seen, ReplayError>>) {
+fn poll_once(mut replay: Replay) -> (Replay, Poll<Result<Seen, LogError>>) {
     let (answer, answered) = mpsc::channel();
     std::thread::spawn(move || {
         let polled = pin!(step(&mut replay)).as_mut().poll(&mut Context::from_waker(Waker::noop()));
@@ -366,7 +366,7 @@ on_every_backend! {
         let mut replay = log.replay(None);
         assert_eq!(place.run(step(&mut replay)).unwrap(), Seen::Snapshot(id(6, 1)));
         let error = place.run(step(&mut replay)).unwrap_err();
-        let ReplayError::NoUsableSnapshot(refusal) = &error else { panic!("{error}") };
+        let LogError::NoUsableSnapshot(refusal) = &error else { panic!("{error}") };
         let SnapshotRefusal::SnapshotInvalid { fault, .. } = refusal else { panic!("{refusal}") };
         assert!(matches!(fault, SnapshotFault::BadCrc { .. }), "{fault}");
 
@@ -396,7 +396,7 @@ on_every_backend! {
         let mut replay = log.replay(None);
         place.run(until_caught_up(&mut replay));
         place.together(vec![
-            Box::pin(async move { assert!(matches!(step(&mut replay).await, Err(ReplayError::Closed))) }),
+            Box::pin(async move { assert!(matches!(step(&mut replay).await, Err(LogError::Closed))) }),
             Box::pin(async move { drop(log.close().await.unwrap()) }),
         ]);
     }
@@ -426,7 +426,7 @@ fn a_replay_begins_the_snapshot_again_after_a_failed_read() {
         });
         let mut replay = log.replay(None);
         assert!(matches!(replay.next().await.unwrap(), Replayed::Snapshot { .. }));
-        assert!(matches!(replay.next().await, Err(ReplayError::Snapshot(_))));
+        assert!(matches!(replay.next().await, Err(LogError::Snapshot(_))));
         assert!(matches!(replay.next().await.unwrap(), Replayed::Snapshot { .. }));
         assert!(matches!(replay.next().await.unwrap(), Replayed::Batch(_)));
         assert!(matches!(replay.next().await.unwrap(), Replayed::SnapshotEnd { .. }));

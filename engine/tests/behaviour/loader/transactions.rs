@@ -8,7 +8,7 @@ use crate::support::{Place, each_seed, lead};
 use kraftlog::io::Op;
 use kraftlog::io::sim::Latency;
 use kraftlog::loader::{LoadError, Loader};
-use kraftlog::snapshot::SnapshotWriteError::InsideTransaction;
+use kraftlog::snapshot::SnapshotError::InsideTransaction;
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
 use std::time::Duration;
 

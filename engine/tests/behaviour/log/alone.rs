@@ -2,14 +2,14 @@
 
 use crate::support::{NO_OP, append_from_leader, batch, chain, voters_batch, wait};
 use kraftlog::bare_log::{
-    AppendError, DeleteError, Leader, MetadataDir, MetadataLog, OpenError, Replayed, Role,
+    AppendError, Leader, LogError, MetadataDir, MetadataLog, OpenError, Replayed, Role,
 };
 use kraftlog::codecs::quorum::{QuorumState, VersionData, Vote};
 use kraftlog::codecs::uuid::Uuid;
 use kraftlog::format::{FormatRequest, format_blocking};
 use kraftlog::io::BackendChoice;
 use kraftlog::io::rt::block_on;
-use kraftlog::snapshot::{SnapshotWriteError, SnapshotWriter};
+use kraftlog::snapshot::{SnapshotError, SnapshotWriter};
 use kraftlog::{EngineError, Epoch, ErrorKind, LogConfig, Member, NodeConfig, NodeId, Offset, SnapshotId};
 use std::collections::BTreeMap;
 use std::fs;
@@ -189,7 +189,7 @@ fn no_other_log_gets_an_empty_snapshot() {
     let end = log.update_high_watermark(log.append_records_and_wait(Epoch(1), [NO_OP]).unwrap().end());
 
     let error = block_on(log.free_before(end)).unwrap_err();
-    assert!(matches!(error.downcast_ref(), Some(DeleteError::NotAlone)), "{error}");
+    assert!(matches!(error.downcast_ref(), Some(LogError::NotAlone)), "{error}");
     assert_eq!(log.latest_snapshot(), None);
 
     // As the message advises.
@@ -349,7 +349,7 @@ fn freeing_ends_at_the_newest_snapshot_with_records() {
     }
 
     let error = begin_snapshot(&log, &[]).freeze_blocking().unwrap_err();
-    assert!(matches!(error, SnapshotWriteError::WouldLoseState { .. }), "{error}");
+    assert!(matches!(error, SnapshotError::WouldLoseState { .. }), "{error}");
 
     // As the message advises.
     begin_snapshot(&log, &["empty"]).freeze_blocking().unwrap();
@@ -396,7 +396,7 @@ fn no_removal_prefers_a_later_empty_snapshot_to_the_state() {
     let (log, _) = block_on(MetadataLog::open_alone(folder.path(), config)).unwrap();
 
     assert_eq!(wait(log.clean()).unwrap(), Offset::ZERO);
-    assert!(matches!(wait(log.delete_before(empty)), Err(DeleteError::WouldLoseState { .. })));
+    assert!(matches!(wait(log.delete_before(empty)), Err(LogError::WouldLoseState { .. })));
     assert_eq!(block_on(log.free_before(log.end_offset())).unwrap(), state.end_offset);
     assert_eq!(log.earliest_snapshot(), Some(state));
 }

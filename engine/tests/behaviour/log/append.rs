@@ -1,7 +1,7 @@
 //! Appending: tickets, groups, order, epochs, bounds.
 
 use crate::support::{Client, append, batch, lead, wait};
-use kraftlog::bare_log::{AppendError, EpochError, Isolation, MetadataDir};
+use kraftlog::bare_log::{AppendError, ElectionError, Isolation, MetadataDir};
 use kraftlog::io::BackendChoice;
 use kraftlog::{Epoch, ErrorKind, LogConfig, MetadataLog, Offset};
 
@@ -74,7 +74,7 @@ on_every_backend! {
         assert_eq!(error.kind(), ErrorKind::Refused);
         for epoch in [0, 2, 3] {
             let error = wait(log.initialize_leader_epoch(Epoch(epoch))).unwrap_err();
-            assert!(matches!(error, EpochError::LedBefore { led: Epoch(3), .. }), "{error}");
+            assert!(matches!(error, ElectionError::LedBefore { led: Epoch(3), .. }), "{error}");
         }
         lead(&log, 4, 1);
         drop(log);

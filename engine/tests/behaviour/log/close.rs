@@ -3,7 +3,7 @@
 use crate::support::follower::{begin, file, id};
 use crate::support::sim_node::{begin_and_drop, both, machine, open};
 use crate::support::{NO_OP, wait};
-use kraftlog::bare_log::{Isolation, QuorumWriteError, WaitError};
+use kraftlog::bare_log::{ElectionError, Isolation, LogError};
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
 use kraftlog_io::sim::Latency;
 use std::time::Duration;
@@ -32,8 +32,8 @@ on_every_backend! {
         let (again, _) = MetadataLog::open_blocking(dir, LogConfig::default()).unwrap();
         again.close_blocking().unwrap();
         assert!(place.rt.lock_dir(place.path()).is_ok(), "the clones do not keep the lock");
-        assert!(matches!(wait(clone.flush()), Err(WaitError::Closed)));
-        assert!(matches!(wait(vote.read()), Err(QuorumWriteError::Closed)));
+        assert!(matches!(wait(clone.flush()), Err(LogError::Closed)));
+        assert!(matches!(wait(vote.read()), Err(ElectionError::Closed)));
     }
 }
 
@@ -88,6 +88,6 @@ fn an_open_waits_for_a_close_that_was_dropped() {
         begin_and_drop(log.clone().close()).await;
 
         open(&machine).await.close().await.unwrap();
-        assert!(matches!(log.close().await, Err(kraftlog::bare_log::CloseError::Closed)));
+        assert!(matches!(log.close().await, Err(kraftlog::bare_log::LogError::Closed)));
     });
 }

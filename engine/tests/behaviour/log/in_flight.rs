@@ -3,7 +3,7 @@
 use crate::support::follower::follow;
 use crate::support::sim_node::{both, machine, try_open};
 use crate::support::{NO_OP, append, batch, broker_config, start_node};
-use kraftlog::bare_log::{Isolation, ReadError};
+use kraftlog::bare_log::{Isolation, LogError};
 use kraftlog::node::{LearnedClusterId, StartOptions};
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, SnapshotId};
 use kraftlog_io::sim::{Latency, Machine};
@@ -115,7 +115,7 @@ fn reads_in_flight_during_a_truncation_return_their_batch_or_nothing() {
                     assert!(from >= 10 && read.bytes.is_empty() || read.bytes == batch(from, 1, 1), "{from}")
                 }
                 Err(error) => {
-                    assert!(from > 10 && matches!(error, ReadError::OutOfRange { .. }), "{from}: {error}")
+                    assert!(from > 10 && matches!(error, LogError::OutOfRange { .. }), "{from}: {error}")
                 }
             }
         }
@@ -148,7 +148,7 @@ fn a_read_that_a_truncation_overtakes_does_not_return_the_removed_batch() {
             log.truncate_to(Offset(1)).await.unwrap();
         })
         .await;
-        assert!(matches!(error, ReadError::OutOfRange { .. }), "{error}");
+        assert!(matches!(error, LogError::OutOfRange { .. }), "{error}");
     });
 }
 

@@ -36,7 +36,7 @@ fn an_impossible_end_of_an_epoch_truncates_nothing() {
         for end_offset in [i64::MIN, -1].map(Offset) {
             let end = EpochEnd { epoch: Epoch(1), end_offset };
             let refused = log.truncate_to_end_offset(end).await.unwrap_err();
-            assert!(matches!(refused, kraftlog::bare_log::TruncateError::Committed { .. }), "{refused}");
+            assert!(matches!(refused, kraftlog::bare_log::LogError::Committed { .. }), "{refused}");
         }
         assert_eq!(log.end_offset(), Offset(3));
     });

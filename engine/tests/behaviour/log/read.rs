@@ -1,7 +1,7 @@
 //! Reads, rolls and index files.
 
 use crate::support::{append, batch, batch_at, big_batch, lead, wait};
-use kraftlog::bare_log::{Isolation, ReadError};
+use kraftlog::bare_log::{Isolation, LogError};
 use kraftlog::{Epoch, ErrorKind, LogConfig, Offset};
 use kraftlog_codecs::index::OffsetIndex;
 
@@ -28,7 +28,7 @@ on_every_backend! {
         assert_eq!((fetched.start, fetched.next), (Offset(5), Offset(20)));
         assert!(wait(log.read(Offset(20), Isolation::Uncommitted, 10)).unwrap().bytes.is_empty());
         let error = wait(log.read(Offset(21), Isolation::Uncommitted, 10)).unwrap_err();
-        assert!(matches!(error, ReadError::OutOfRange { end: Offset(20), .. }), "{error}");
+        assert!(matches!(error, LogError::OutOfRange { end: Offset(20), .. }), "{error}");
     }
 
     fn at_least_one_batch_comes_whatever_the_limit(place: &Place) {
@@ -178,7 +178,7 @@ on_every_backend! {
                 };
                 assert_eq!(next, Offset(20), "bit {bit}: all batches before it can be read");
                 assert!(
-                    matches!(&error, ReadError::CorruptBatch { position, offset: Offset(20), .. }
+                    matches!(&error, LogError::CorruptBatch { position, offset: Offset(20), .. }
                         if *position == damaged.start as u64),
                     "bit {bit}: {error}"
                 );
@@ -207,7 +207,7 @@ on_every_backend! {
             let (log, _) = place.open();
             for asked in [last, last + 1] {
                 let read = wait(log.read(Offset(asked), Isolation::Uncommitted, 1));
-                let ReadError::CorruptBatch { .. } = read.unwrap_err() else { panic!("base {base}, asked {asked}") };
+                let LogError::CorruptBatch { .. } = read.unwrap_err() else { panic!("base {base}, asked {asked}") };
             }
             log.close_blocking().unwrap();
         }

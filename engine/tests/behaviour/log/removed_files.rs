@@ -3,7 +3,7 @@
 use crate::support::follower::{file, follow, id, receive};
 use crate::support::sim_node::{machine, try_open};
 use crate::support::snapshots::commit_and_snapshot;
-use kraftlog::bare_log::{DeleteError, Isolation};
+use kraftlog::bare_log::{Isolation, LogError};
 use kraftlog::{LogConfig, MetadataLog, Offset};
 use kraftlog_io::Op;
 use kraftlog_io::sim::{Errno, Fault, Latency, Machine};
@@ -29,10 +29,10 @@ fn a_fenced_log_does_not_continue_a_cleaning() {
             has_removed |= step.op == Op::Remove && step.path.extension().is_some_and(|end| end == "log");
             (has_removed && step.op == Op::SyncDir).then_some(Fault::Fails(Errno::IO))
         });
-        assert!(matches!(log.delete_before(id(5, 1)).await, Err(DeleteError::Fenced(_))));
+        assert!(matches!(log.delete_before(id(5, 1)).await, Err(LogError::Fenced(_))));
         machine.disk().clear_hook();
         let before = machine.disk().files();
-        assert!(matches!(log.clean().await, Err(DeleteError::Fenced(_))));
+        assert!(matches!(log.clean().await, Err(LogError::Fenced(_))));
         assert_eq!(machine.disk().files(), before);
     });
 }

@@ -5,7 +5,7 @@ use crate::support::snapshots::{checkpoint_names, numbered};
 use crate::support::{
     Place, append, append_from_leader, batch_at, big_batch, chain, voters, voters_batch, wait,
 };
-use kraftlog::bare_log::{DeleteError, Isolation, ReadError};
+use kraftlog::bare_log::{Isolation, LogError};
 use kraftlog::snapshot::SnapshotError;
 use kraftlog::{Epoch, ErrorKind, LogConfig, MetadataLog, Offset, Preallocation, SnapshotId};
 use kraftlog_io::sim::{Errno, Fault, Latency, Machine};
@@ -79,7 +79,7 @@ on_every_backend! {
         assert_eq!(checkpoint_names(place), [format!("{}.checkpoint", id(7))]);
         assert!(matches!(
             wait(log.read(Offset(6), Isolation::Committed, 1)),
-            Err(ReadError::OutOfRange { start: Offset(7), .. })
+            Err(LogError::OutOfRange { start: Offset(7), .. })
         ));
         assert_eq!(wait(log.read(Offset(7), Isolation::Committed, 1)).unwrap().start, Offset(7));
         let generation = log.ends().generation;
@@ -113,13 +113,13 @@ on_every_backend! {
     fn a_snapshot_that_cannot_replace_the_records_removes_nothing(place: &Place) {
         let log = lived(place, small_segments(), &[4]);
         let unknown = wait(log.delete_before(id(7))).unwrap_err();
-        assert!(matches!(unknown, DeleteError::Unknown { .. }), "{unknown}");
+        assert!(matches!(unknown, LogError::UnknownSnapshot { .. }), "{unknown}");
         log.close_blocking().unwrap();
         // After a restart, its checksums must be checked again.
         flip_a_bit(place, &place.part().join(format!("{}.checkpoint", id(4))));
         let (log, _) = place.open_with(small_segments());
         let error = wait(log.delete_before(id(4))).unwrap_err();
-        assert!(matches!(error, DeleteError::Snapshot(SnapshotError::Invalid { .. })), "{}", chain(&error));
+        assert!(matches!(error, LogError::UnusableSnapshot(SnapshotError::Invalid { .. })), "{}", chain(&error));
         assert_eq!(error.kind(), ErrorKind::Corrupt);
         assert_eq!((log.start_offset(), segments(place).len()), (Offset(0), 4));
         assert_eq!(log.metrics().cleanings_failed(), 1);
@@ -135,7 +135,7 @@ on_every_backend! {
         config.retention_bytes = Some(1);
         let (log, _) = place.open_with(config);
         let error = wait(log.delete_before(other)).unwrap_err();
-        assert!(matches!(error, DeleteError::WrongEpoch { epoch: Epoch(1), .. }), "{error}");
+        assert!(matches!(error, LogError::ForeignSnapshot { epoch: Epoch(1), .. }), "{error}");
         assert_eq!(wait(log.clean()).unwrap(), Offset(0));
         assert_eq!(segments(place).len(), 4);
     }
@@ -182,7 +182,7 @@ on_every_backend! {
         wait(log.snapshot_bytes(id(7), 0, 10)).unwrap();
         assert_eq!(wait(log.clean()).unwrap(), Offset(7), "the follower continues there");
         let error = wait(log.delete_before(id(10))).unwrap_err();
-        assert!(matches!(error, DeleteError::Fetched { .. }), "{error}");
+        assert!(matches!(error, LogError::Fetched { .. }), "{error}");
         assert!(wait(log.snapshot_bytes(id(7), 10, 10)).is_ok());
     }
 
@@ -259,7 +259,7 @@ on_every_backend! {
         let (log, _) = place.open_with(config);
         place.wait_until(|| log.metrics().cleanings_failed() > 6);
         let cause = wait(log.clean()).unwrap_err();
-        assert!(matches!(cause, DeleteError::Snapshot(SnapshotError::Invalid { .. })), "{}", chain(&cause));
+        assert!(matches!(cause, LogError::UnusableSnapshot(SnapshotError::Invalid { .. })), "{}", chain(&cause));
         assert_eq!((log.start_offset(), segments(place).len()), (Offset(0), 4));
         // A newer snapshot replaces the damaged one.
         wait(log.initialize_leader_epoch(Epoch(2))).unwrap();
@@ -361,7 +361,7 @@ fn an_interrupted_removal_is_finished_by_the_next_cleaning() {
     machine.disk().on_step(|_, step| (step.op == Op::Remove).then_some(Fault::Fails(Errno::IO)));
     machine.block_on(async {
         let error = log.delete_before(id(10)).await.unwrap_err();
-        assert!(matches!(error, DeleteError::Io(_)), "{error}");
+        assert!(matches!(error, LogError::NotCleaned(_)), "{error}");
         assert_eq!(log.start_offset(), Offset(10), "the records are not in the log any more");
         machine.disk().clear_hook();
         assert!(exists(&machine, 0));
@@ -440,7 +440,7 @@ fn records_stay_if_the_file_of_the_snapshot_is_gone() {
     machine.disk().remove_file(&checkpoint(10)).unwrap();
     machine.block_on(async {
         let error = log.delete_before(id(10)).await.unwrap_err();
-        assert!(matches!(error, DeleteError::Snapshot(SnapshotError::Unknown { .. })), "{error}");
+        assert!(matches!(error, LogError::UnusableSnapshot(SnapshotError::Unknown { .. })), "{error}");
         log.close().await.unwrap();
         let log = try_open(&machine, small_segments()).await.unwrap().0;
         assert_eq!((log.start_offset(), log.end_offset()), (Offset(0), Offset(12)));

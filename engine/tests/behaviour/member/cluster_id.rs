@@ -11,7 +11,7 @@ use kraftlog::codecs::metadata::*;
 use kraftlog::format::{CheckpointTimes, zero_checkpoint};
 use kraftlog::io::sim::Latency;
 use kraftlog::loader::Loader;
-use kraftlog::node::{ControllerAnswer, LearnError, LearnedClusterId, Node, StartError, StartOptions};
+use kraftlog::node::{ControllerAnswer, LearnedClusterId, Node, StartError, StartOptions};
 use kraftlog::prelude::*;
 use kraftlog::quorum::QuorumError;
 use kraftlog::{LogConfig, MetadataLog};
@@ -285,7 +285,7 @@ fn a_learned_id_keeps_other_clusters_out_and_never_changes() {
             assert!(matches!(refusal(fetch_once(&one, &two).await), QuorumError::OtherCluster { .. }));
 
             let error = two.learn_cluster_id(&answer(CLUSTER)).await.unwrap_err();
-            assert!(matches!(error.downcast_ref(), Some(LearnError::Mismatch { .. })), "{error}");
+            assert!(matches!(error.downcast_ref(), Some(StartError::OtherCluster { .. })), "{error}");
         });
     });
 }

@@ -1,8 +1,7 @@
 //! A node's configuration in code, its start, and the one error type.
 
 use super::nodes::CLUSTER;
-use kraftlog::codecs::uuid::Uuid;
-use kraftlog::format::{FormatError, InitialController, QuorumArgument, parse_initial_controllers};
+use kraftlog::format::FormatError;
 use kraftlog::io::rt::block_on;
 use kraftlog::prelude::*;
 
@@ -48,21 +47,6 @@ fn wrong_values_are_refused_with_their_setting() {
     ] {
         let error = builder.build().unwrap_err().to_string();
         assert!(error.contains(text), "{error}");
-    }
-}
-
-#[test]
-fn initial_controllers_keep_their_values_or_are_refused() {
-    let directory_id = Uuid::from_halves(7, 7);
-    let two_entries = format!("::1]:1:{},2@[::2", Uuid::from_halves(8, 8));
-
-    for (host, is_valid) in [("one", true), ("::1", true), (&two_entries, false)] {
-        let given =
-            vec![InitialController { id: NodeId(1), host: host.to_owned(), port: 9093, directory_id }];
-        let QuorumArgument::InitialControllers(list) = QuorumArgument::initial_controllers(&given) else {
-            panic!()
-        };
-        assert_eq!(parse_initial_controllers(&list).ok(), is_valid.then_some(given));
     }
 }
 

@@ -3,7 +3,7 @@
 use super::nodes::*;
 use crate::support::records::{abort, begin, value};
 use crate::support::{NO_OP, Place, run_on_sim};
-use kraftlog::bootstrap::{ActivateError, ActivationError};
+use kraftlog::bootstrap::BootstrapError;
 use kraftlog::codecs::metadata::RegisterBrokerRecord;
 use kraftlog::prelude::*;
 use kraftlog::snapshot::{Head, SnapshotEncoder};
@@ -27,8 +27,8 @@ fn assert_is_refused(place: &Place, node: &Member) {
     let leadership = place.run(elect(node, &[]));
     let error = place.run(leadership.activate()).unwrap_err();
 
-    let refusal = error.downcast_ref::<ActivateError>();
-    assert!(matches!(refusal, Some(ActivateError::Refused(ActivationError::NoMetadataVersion))), "{error:?}");
+    let refusal = error.downcast_ref::<BootstrapError>();
+    assert!(matches!(refusal, Some(BootstrapError::NoMetadataVersion)), "{error:?}");
     assert_eq!(node.loader().image().metadata_version(), None);
 }
 

@@ -3,7 +3,7 @@
 use super::nodes::*;
 use crate::support::sim_node::begin_and_drop;
 use crate::support::{Place, run_on_sim};
-use kraftlog::bare_log::CloseError;
+use kraftlog::bare_log::LogError;
 use kraftlog::prelude::*;
 use std::future::poll_fn;
 use std::pin::pin;
@@ -119,7 +119,7 @@ fn each_close_reports_the_failure_of_the_first() {
             begin_and_drop(node.close()).await;
             for _ in 0..2 {
                 let error = node.close().await.unwrap_err();
-                assert!(matches!(error.downcast_ref(), Some(CloseError::Fenced(_))), "{error:?}");
+                assert!(matches!(error.downcast_ref(), Some(LogError::Fenced(_))), "{error:?}");
             }
         });
     });

@@ -5,7 +5,7 @@ use super::reference::{Answer, Batch, Reference, Snapshot, Validity as Expected}
 use crate::support::snapshots::snapshot_file;
 use crate::support::{Place, batch, big_batch, chain, voters_batch};
 use kraftlog::bare_log::{FetchOutcome, Isolation, MetadataDir, Ticket, Validity};
-use kraftlog::snapshot::{SnapshotBytes, SnapshotReceiveError, SnapshotReceiver};
+use kraftlog::snapshot::{SnapshotBytes, SnapshotError, SnapshotReceiver};
 use kraftlog::{
     Epoch, EpochEnd, FetchAnswer, Leader, LogConfig, MetadataLog, NodeId, Offset, SnapshotId, VoterSet,
 };
@@ -381,7 +381,7 @@ async fn write_snapshot(
     log: &MetadataLog,
     id: SnapshotId,
     records: u16,
-) -> Result<(), kraftlog::snapshot::SnapshotWriteError> {
+) -> Result<(), kraftlog::snapshot::SnapshotError> {
     let mut writer = log.create_snapshot(id).await?;
     for _ in 0..records {
         writer.append(&[crate::support::NO_OP]).await?;
@@ -393,7 +393,7 @@ async fn receive(
     mut receiver: SnapshotReceiver,
     snapshot: Snapshot,
     is_damaged: bool,
-) -> Result<bool, SnapshotReceiveError> {
+) -> Result<bool, SnapshotError> {
     let mut file = snapshot_file(id(snapshot), snapshot.voter, snapshot.records);
     if is_damaged {
         // In the footer. Offsets and epochs of the batches do not matter.

@@ -2,7 +2,7 @@
 //! directory may not.
 
 use crate::support::{broker_config, start_node};
-use kraftlog::node::{ControllerAnswer, LearnError, LearnedClusterId, Node, StartOptions};
+use kraftlog::node::{ControllerAnswer, LearnedClusterId, Node, StartError, StartOptions};
 use kraftlog::{ErrorKind, Offset};
 use kraftlog_io::Op;
 use kraftlog_io::sim::{Errno, Fault, FileSystem, Latency, Machine, SimDisk};
@@ -174,7 +174,7 @@ fn another_cluster_id_is_refused_while_the_first_one_is_written() {
         machine.rt().sleep(Duration::from_micros(300)).await;
         assert_eq!(node.cluster_id().get(), None, "the first call must still write");
         let error = node.learn_cluster_id(&answers(OTHER_ID)).await.unwrap_err();
-        assert!(matches!(&error, LearnError::Mismatch { known, .. } if known == ID), "{error}");
+        assert!(matches!(&error, StartError::OtherCluster { known, .. } if known == ID), "{error}");
         assert_eq!(error.kind(), ErrorKind::Refused);
         assert_eq!(&*node.cluster_id().wait().await, ID);
     });
@@ -212,7 +212,7 @@ fn a_failed_sync_of_the_cluster_id_is_not_repeated_before_the_next_start() {
         machine.disk().clear_hook();
         let steps = machine.disk().steps();
         for error in [first, node.learn_cluster_id(&answers(ID)).await.unwrap_err()] {
-            assert!(matches!(error, LearnError::SyncFailed { .. }), "{error}");
+            assert!(matches!(error, StartError::SyncFailed { .. }), "{error}");
             assert_eq!(error.kind(), ErrorKind::Fenced);
         }
         assert_eq!(machine.disk().steps(), steps, "the second call used the disk");
@@ -267,11 +267,11 @@ fn after_a_failed_call_only_the_same_cluster_id_can_be_learned() {
             Op::Write if step.path.starts_with(METADATA_DIR) => Some(Fault::Fails(Errno::NOSPC)),
             _ => None,
         });
-        assert!(matches!(node.learn_cluster_id(&answers(ID)).await, Err(LearnError::Io(_))));
+        assert!(matches!(node.learn_cluster_id(&answers(ID)).await, Err(StartError::Io(_))));
         assert_eq!(node.cluster_id().get(), None);
         machine.disk().clear_hook();
         let error = node.learn_cluster_id(&answers(OTHER_ID)).await.unwrap_err();
-        assert!(matches!(error, LearnError::Mismatch { .. }), "{error}");
+        assert!(matches!(error, StartError::OtherCluster { .. }), "{error}");
         node.learn_cluster_id(&answers(ID)).await.unwrap();
         drop(node);
         assert_eq!(start(&machine).await.cluster_id().get().as_deref(), Some(ID));

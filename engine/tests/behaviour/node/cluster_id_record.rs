@@ -4,8 +4,7 @@ use crate::support::records::{abort, begin, cluster_id, end, version};
 use crate::support::{Place, lead};
 use kraftlog::bare_log::Replayed;
 use kraftlog::bootstrap::{
-    ActivateError, ActivationError, BootstrapError, ClusterIdError, FileFault, HistoryError, ReplayedState,
-    metadata_version_upgrade,
+    BootstrapError, ClusterIdFault, FileFault, HistoryError, ReplayedState, metadata_version_upgrade,
 };
 use kraftlog::format::{CheckpointTimes, zero_checkpoint};
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, SnapshotId};
@@ -78,7 +77,7 @@ on_every_backend! {
             assert!(
                 matches!(
                     &error,
-                    ActivateError::Bootstrap(BootstrapError::Invalid { fault, .. }) if *fault == expected
+                    BootstrapError::Invalid { fault, .. } if *fault == expected
                 ),
                 "{error}"
             );
@@ -93,7 +92,7 @@ on_every_backend! {
         assert!(
             matches!(
                 &error,
-                ActivateError::Refused(ActivationError::ClusterId(ClusterIdError::Mismatch { expected, found }))
+                BootstrapError::ClusterId(ClusterIdFault::Mismatch { expected, found })
                     if expected == OTHER && found == ID
             ),
             "{error}"

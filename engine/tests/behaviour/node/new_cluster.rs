@@ -6,7 +6,7 @@ use crate::support::{chain, start_node};
 use kraftlog::bare_log::{FetchOutcome, Replayed};
 use kraftlog::bootstrap::ReplayedState;
 use kraftlog::format::{FormatPlan, FormatRequest, QuorumArgument};
-use kraftlog::node::{LearnError, LearnedClusterId, Node, NodeConfig, StartOptions};
+use kraftlog::node::{LearnedClusterId, Node, NodeConfig, StartError, StartOptions};
 use kraftlog::{Epoch, Leader, MetadataLog, NodeId, Voter, VoterSet};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::control::ControlRecord;
@@ -70,7 +70,7 @@ impl Member {
     }
 
     /// Learns the id of the committed ClusterIdRecord.
-    async fn learn(&self) -> Result<(), LearnError> {
+    async fn learn(&self) -> Result<(), StartError> {
         let replayed = self.replay().await;
         let (id, offset) = (replayed.cluster_id().unwrap(), replayed.cluster_id_offset().unwrap());
         let learned = LearnedClusterId::Record { cluster_id: id.to_owned(), offset };
@@ -233,7 +233,7 @@ fn a_node_that_has_learned_its_cluster_refuses_another_one() {
         let before = identity();
         let refused = lost.learn().await.unwrap_err();
         assert!(
-            matches!(&refused, LearnError::Mismatch { given, known, .. } if given == FOREIGN && known == CLUSTER),
+            matches!(&refused, StartError::OtherCluster { given, known, .. } if given == FOREIGN && known == CLUSTER),
             "{refused}"
         );
         assert_eq!((identity(), lost.cluster_id().as_deref()), (before, Some(CLUSTER)));

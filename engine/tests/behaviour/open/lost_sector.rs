@@ -1,7 +1,7 @@
 //! What open does after a disk lost a sector: it truncates an interrupted write, and refuses a log whose
 //! acknowledged batches are damaged.
 
-use kraftlog::bare_log::{Isolation, MetadataDir, OpenError, ReadError};
+use kraftlog::bare_log::{Isolation, LogError, MetadataDir, OpenError};
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, OpenReport, Preallocation};
 use kraftlog_codecs::batch::{BatchHeader, CRC_FROM, patch_offset_and_epoch};
 use kraftlog_codecs::crc::crc32c;
@@ -197,7 +197,7 @@ fn after_a_clean_close_a_lost_sector_is_named_by_open_or_by_the_first_read() {
         assert_eq!(log.end_offset(), Offset(2000), "{damage:?}");
         let offset = Offset(i64::try_from(first).unwrap());
         let read = machine.block_on(log.read(offset, Isolation::Uncommitted, 1000));
-        let Err(ReadError::CorruptBatch { position, .. }) = read else { panic!("{damage:?}: {read:?}") };
+        let Err(LogError::CorruptBatch { position, .. }) = read else { panic!("{damage:?}: {read:?}") };
         assert_eq!(position, positions[first] as u64, "{damage:?}");
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::support::sim_node::{leader, machine, open, state};
 use crate::support::{Place, batch, case, lead};
-use kraftlog::bare_log::{Scanned, TruncateError};
+use kraftlog::bare_log::{LogError, Scanned};
 use kraftlog::{Epoch, Offset};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::control::{ControlRecord, KRaftVersion};
@@ -78,9 +78,6 @@ fn committed_records_of_a_log_with_votes_only_are_not_truncated_after_a_power_cu
     let after = Machine::with_disk(machine.disk().crash(1), Latency::None, 1);
     after.block_on(async {
         let truncated = open(&after).await.truncate_to(Offset(5)).await;
-        assert!(
-            matches!(truncated, Err(TruncateError::Committed { committed: Offset(10), .. })),
-            "{truncated:?}"
-        );
+        assert!(matches!(truncated, Err(LogError::Committed { committed: Offset(10), .. })), "{truncated:?}");
     });
 }

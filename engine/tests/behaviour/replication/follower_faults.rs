@@ -3,8 +3,8 @@
 use crate::support::follower::{file, follow, id, leader};
 use crate::support::sim_node::{both, machine, part, try_open};
 use crate::support::{append_from_leader, batch};
-use kraftlog::bare_log::{FetchError, FetchOutcome, OpenError, TruncateError};
-use kraftlog::snapshot::{SnapshotBytes, SnapshotReceiveError, SnapshotReceiver, StoredSnapshot};
+use kraftlog::bare_log::{FetchOutcome, LogError, OpenError};
+use kraftlog::snapshot::{SnapshotBytes, SnapshotError, SnapshotReceiver, StoredSnapshot};
 use kraftlog::{Epoch, EpochEnd, ErrorKind, FetchAnswer, LogConfig, MetadataLog, NodeId, Offset, SnapshotId};
 use kraftlog_io::sim::{Errno, Fault, Latency};
 
@@ -15,7 +15,7 @@ async fn fill(mut receiver: SnapshotReceiver, file: &[u8]) -> SnapshotReceiver {
     receiver
 }
 
-async fn receive(log: &MetadataLog, id: SnapshotId) -> Result<StoredSnapshot, SnapshotReceiveError> {
+async fn receive(log: &MetadataLog, id: SnapshotId) -> Result<StoredSnapshot, SnapshotError> {
     fill(log.store_snapshot(id, leader(9)).await?, &file(id, 50)).await.finish().await
 }
 
@@ -90,7 +90,7 @@ fn a_repeated_diverging_answer_removes_no_records_of_the_leader() {
         let _ = log.apply_fetch(leader(9), asked, answer.clone()).await.unwrap();
         follow(&log, 9, 3..8).await;
         let again = log.apply_fetch(leader(9), asked, answer).await;
-        assert!(matches!(again, Err(FetchError::Truncate(TruncateError::Late { .. }))), "{again:?}");
+        assert!(matches!(again, Err(LogError::Late { .. })), "{again:?}");
         assert_eq!(log.end_offset(), Offset(8));
     });
 }
@@ -187,7 +187,7 @@ fn a_log_can_continue_after_every_snapshot_that_it_takes() {
     machine.block_on(async {
         let log = try_open(&machine, LogConfig::default()).await.unwrap().0;
         let refused = receive(&log, id(i64::MAX, 3)).await;
-        assert!(matches!(refused, Err(SnapshotReceiveError::InvalidId { .. })), "{refused:?}");
+        assert!(matches!(refused, Err(SnapshotError::InvalidId { .. })), "{refused:?}");
         let end = i64::MAX - (1 << 31);
         receive(&log, id(end, 3)).await.unwrap();
         // The batch builder of the tests takes no such offset, and the CRC does not cover it.

@@ -7,7 +7,7 @@
 use crate::support::sim_node::{Work, state, together, try_open_in};
 use crate::support::{NO_OP, batch, chain, seeds};
 use kraftlog::bare_log::{FetchOutcome, Isolation};
-use kraftlog::snapshot::{SnapshotReceiveError, SnapshotReceiver};
+use kraftlog::snapshot::{SnapshotError, SnapshotReceiver};
 use kraftlog::{Epoch, EpochEnd, FetchAnswer, Leader, LogConfig, MetadataLog, NodeId, Offset, SnapshotId};
 use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
 use std::cell::RefCell;
@@ -124,7 +124,7 @@ impl<'a> Quorum<'a> {
         assert!(!log.ends().is_fenced, "node {node}: {refused:?}");
     }
 
-    async fn receive(&self, mut to: SnapshotReceiver, by: Leader) -> Result<(), SnapshotReceiveError> {
+    async fn receive(&self, mut to: SnapshotReceiver, by: Leader) -> Result<(), SnapshotError> {
         while !to.is_complete() {
             let part = self.leading(by).snapshot_bytes(to.id(), to.position(), 150 + self.below(300)).await;
             // The leader may have removed it.

@@ -2,7 +2,7 @@
 
 use crate::support::sim_node::{DIR, both, disks_during, leader, machine, part, try_open, used_bytes};
 use crate::support::{Place, append, append_from_leader, batch, batch_at, big_batch, chain, lead, wait};
-use kraftlog::bare_log::{AppendError, EpochError, Isolation, TruncateError};
+use kraftlog::bare_log::{AppendError, ElectionError, Isolation, LogError};
 use kraftlog::{Epoch, EpochEnd, ErrorKind, LogConfig, MetadataLog, NodeId, Offset, Voter, VoterSet};
 use kraftlog_codecs::batch::{Batch, Batches};
 use kraftlog_codecs::index::TimeIndex;
@@ -106,7 +106,7 @@ on_every_backend! {
         log.update_high_watermark(Offset(3));
         let error = wait(log.truncate_to(Offset(2))).unwrap_err();
         assert!(
-            matches!(error, TruncateError::Committed { given: Offset(2), committed: Offset(3) }),
+            matches!(error, LogError::Committed { given: Offset(2), committed: Offset(3) }),
             "{error}"
         );
         assert_eq!(error.kind(), ErrorKind::Refused);
@@ -116,13 +116,13 @@ on_every_backend! {
         log.close_blocking().unwrap();
         // Also after a restart, when the high watermark is not known yet.
         let (log, _) = place.open();
-        assert!(matches!(wait(log.truncate_to(Offset(0))), Err(TruncateError::Committed { .. })));
+        assert!(matches!(wait(log.truncate_to(Offset(0))), Err(LogError::Committed { .. })));
     }
 
     fn a_leader_is_not_truncated(place: &Place) {
         let (log, _) = place.open();
         lead(&log, 1, 3);
-        assert!(matches!(wait(log.truncate_to(Offset(1))), Err(TruncateError::IsLeader { .. })));
+        assert!(matches!(wait(log.truncate_to(Offset(1))), Err(LogError::IsLeader { .. })));
         log.resign();
         assert_eq!(wait(log.truncate_to(Offset(1))).unwrap(), Offset(1));
         assert!(matches!(
@@ -257,7 +257,7 @@ fn a_state_file_that_cannot_be_written_leaves_the_log_as_it_was() {
     });
     machine.block_on(async {
         let error = log.truncate_to(Offset(4)).await.unwrap_err();
-        assert!(matches!(error, TruncateError::Io(_)), "{error}");
+        assert!(matches!(error, LogError::NotTruncated(_)), "{error}");
         machine.disk().clear_hook();
         assert_eq!(log.end_offset(), Offset(12));
         append_from_leader(&log, 3, big_batch(12, 3, 2000)).await;
@@ -329,7 +329,7 @@ fn a_leader_that_begins_beside_a_truncation_can_append() {
         let (begun, truncated) = both(begin, log.truncate_to(Offset(0))).await;
         assert!(matches!(waiting.durable().await, Err(AppendError::Truncated)));
         begun.unwrap();
-        assert!(matches!(truncated, Err(TruncateError::IsLeader { epoch: Epoch(5) })));
+        assert!(matches!(truncated, Err(LogError::IsLeader { epoch: Epoch(5) })));
         log.append_leader_change(Epoch(5), &voter, &[NodeId(1)]).unwrap().durable().await.unwrap();
         assert_eq!(log.end_offset(), Offset(1));
     });
@@ -346,7 +346,7 @@ fn an_epoch_is_not_led_twice() {
         log.resign();
         log.truncate_to(Offset(0)).await.unwrap();
         let again = log.initialize_leader_epoch(Epoch(1)).await;
-        assert!(matches!(again, Err(EpochError::LedBefore { led: Epoch(1), .. })), "{again:?}");
+        assert!(matches!(again, Err(ElectionError::LedBefore { led: Epoch(1), .. })), "{again:?}");
     });
 }
 
@@ -461,11 +461,7 @@ fn a_changed_bit_in_a_header_does_not_move_the_new_end() {
                         assert_eq!(bytes, usize::try_from(to).unwrap() * len, "{at}, to {to}");
                     }
                     Err(error) => {
-                        assert!(
-                            matches!(error, TruncateError::Damaged(_)),
-                            "{at}, to {to}: {}",
-                            chain(&error)
-                        );
+                        assert!(matches!(error, LogError::Damaged(_)), "{at}, to {to}: {}", chain(&error));
                         refused += 1;
                     }
                 }

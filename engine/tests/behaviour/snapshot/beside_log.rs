@@ -3,7 +3,7 @@
 use crate::support::follower::{file, id, receive};
 use crate::support::sim_node::{machine, state, try_open, used_bytes};
 use crate::support::{append_from_leader, batch, big_batch, chain};
-use kraftlog::snapshot::{SnapshotReceiveError, SnapshotWriteError};
+use kraftlog::snapshot::SnapshotError;
 use kraftlog::{Epoch, ErrorKind, LogConfig, MetadataLog, Offset};
 use kraftlog_io::Op;
 use kraftlog_io::sim::{Latency, Machine};
@@ -26,7 +26,7 @@ async fn started(machine: &Machine) -> MetadataLog {
 }
 
 /// Writes a snapshot of the first 4 records.
-async fn write(log: &MetadataLog, records: usize) -> Result<(), SnapshotWriteError> {
+async fn write(log: &MetadataLog, records: usize) -> Result<(), SnapshotError> {
     let mut writer = log.create_snapshot(id(4, 1)).await?;
     for _ in 0..records {
         writer.append(&[[7u8; 1000]]).await?;
@@ -43,7 +43,7 @@ fn snapshots_fail_while_the_log_still_has_space() {
         let before = used_bytes(machine.disk());
         machine.disk().set_capacity(Some(before + RESERVED + 6_000_000));
         let error = write(&log, 7000).await.unwrap_err();
-        let SnapshotWriteError::NoSpace { free, reserved, .. } = &error else { panic!("{}", chain(&error)) };
+        let SnapshotError::NoSpace { free, reserved, .. } = &error else { panic!("{}", chain(&error)) };
         assert_eq!((error.kind(), *reserved), (ErrorKind::Retry, RESERVED));
         assert!((RESERVED..RESERVED + 300_000).contains(free), "{free} bytes are free");
         // The file of the refused snapshot is removed.
@@ -59,11 +59,7 @@ fn snapshots_fail_while_the_log_still_has_space() {
 
         machine.disk().set_capacity(Some(used_bytes(machine.disk()) + (1 << 20) + 100));
         let error = receive(&log, id(20, 3), &file(id(20, 3), 50)).await.unwrap_err();
-        assert!(
-            matches!(error, SnapshotReceiveError::Write(SnapshotWriteError::NoSpace { .. })),
-            "{}",
-            chain(&error)
-        );
+        assert!(matches!(error, SnapshotError::NoSpace { .. }), "{}", chain(&error));
         assert_eq!(log.end_offset(), Offset(5));
         append(&log, 5).await;
 
@@ -156,7 +152,7 @@ fn small_snapshots_do_not_use_the_space_of_the_log_one_after_the_other() {
                 break error;
             }
         };
-        assert!(matches!(error, SnapshotWriteError::NoSpace { .. }), "{}", chain(&error));
+        assert!(matches!(error, SnapshotError::NoSpace { .. }), "{}", chain(&error));
         let free = capacity - used_bytes(machine.disk());
         assert!(
             free > RESERVED - (2 << 20),
@@ -184,7 +180,7 @@ fn a_slow_snapshot_may_end_before_the_log_start_of_a_newer_one() {
             slow.append(&vec![[7u8; 1000]; 1000]).await.unwrap();
         }
         let outdated = slow.freeze().await.unwrap_err();
-        assert!(matches!(outdated, SnapshotWriteError::Outdated { .. }), "{}", chain(&outdated));
+        assert!(matches!(outdated, SnapshotError::Outdated { .. }), "{}", chain(&outdated));
         log.create_snapshot(id(20, 1)).await.unwrap().freeze().await.unwrap();
     });
 }

@@ -6,7 +6,7 @@ use kraftlog::bare_log::Scanned;
 use kraftlog::codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog::codecs::crc::crc32c;
 use kraftlog::snapshot::EncodeRefusal;
-use kraftlog::snapshot::SnapshotWriteError::{self, *};
+use kraftlog::snapshot::SnapshotError::{self, *};
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
 
 const BEGIN: &[u8] = &[1, 23, 0, 0];
@@ -39,7 +39,7 @@ fn follower(place: &Place, batches: &[&[&[u8]]]) -> MetadataLog {
 }
 
 /// Commits everything and writes a snapshot of it.
-fn write(log: &MetadataLog, records: &[&[u8]]) -> Result<(), SnapshotWriteError> {
+fn write(log: &MetadataLog, records: &[&[u8]]) -> Result<(), SnapshotError> {
     let end = log.update_high_watermark(log.end_offset());
     let mut writer = log.create_snapshot_blocking(id(end.0, 1))?;
     writer.append_blocking(records)?;

@@ -4,7 +4,7 @@
 use crate::support::snapshots::*;
 use crate::support::{NO_OP, Place, append, case, fixtures, lead, wait};
 use kraftlog::bare_log::OpenError;
-use kraftlog::snapshot::{SnapshotError, SnapshotFault, SnapshotWriteError};
+use kraftlog::snapshot::{SnapshotError, SnapshotFault};
 use kraftlog::{Epoch, ErrorKind, LogConfig, Offset, SnapshotId};
 use std::fs;
 use std::path::Path;
@@ -77,25 +77,25 @@ on_every_backend! {
         let high_watermark = Offset(10);
         let above = refusal(id(12, 1));
         assert!(
-            matches!(above, SnapshotWriteError::AboveHighWatermark { high_watermark: h, .. } if h == high_watermark)
+            matches!(above, SnapshotError::AboveHighWatermark { high_watermark: h, .. } if h == high_watermark)
         );
         assert_eq!(above.kind(), ErrorKind::Refused);
         let inside = refusal(id(7, 1));
         assert!(
-            matches!(inside, SnapshotWriteError::NotBatchAligned { batch_end: Offset(8), .. }),
+            matches!(inside, SnapshotError::NotBatchAligned { batch_end: Offset(8), .. }),
             "{inside}"
         );
         let epoch = refusal(id(8, 2));
-        assert!(matches!(epoch, SnapshotWriteError::WrongEpoch { found: Epoch(1), .. }), "{epoch}");
+        assert!(matches!(epoch, SnapshotError::WrongEpoch { found: Epoch(1), .. }), "{epoch}");
         // The id 0-0 belongs to `format`: its records are for the bootstrap, never state.
         for zero in [id(0, 0), id(0, 1)].map(refusal) {
-            assert!(matches!(zero, SnapshotWriteError::BelowLogStart { .. }), "{zero}");
+            assert!(matches!(zero, SnapshotError::BelowLogStart { .. }), "{zero}");
         }
         assert_eq!(checkpoint_names(place), [""; 0]);
 
         log.create_snapshot_blocking(id(8, 1)).unwrap().freeze_blocking().unwrap();
-        assert!(matches!(refusal(id(8, 1)), SnapshotWriteError::AlreadyKnown { .. }));
-        assert!(matches!(refusal(id(6, 1)), SnapshotWriteError::Outdated { newest, .. } if newest == id(8, 1)));
+        assert!(matches!(refusal(id(8, 1)), SnapshotError::AlreadyKnown { .. }));
+        assert!(matches!(refusal(id(6, 1)), SnapshotError::Outdated { newest, .. } if newest == id(8, 1)));
     }
 
     // The error said that offset 5 is above the high watermark 5.
@@ -106,7 +106,7 @@ on_every_backend! {
         log.update_high_watermark(Offset(5));
         let error = log.create_snapshot_blocking(id(5, 1)).map(|_| ()).unwrap_err();
         assert!(
-            matches!(error, SnapshotWriteError::NotBatchAligned { batch_end: Offset(10), .. }),
+            matches!(error, SnapshotError::NotBatchAligned { batch_end: Offset(10), .. }),
             "{error}"
         );
     }
@@ -130,7 +130,7 @@ on_every_backend! {
         let log = lived(place, 5);
         let mut writer = log.create_snapshot_blocking(id(8, 1)).unwrap();
         let too_large = writer.append_blocking(&[vec![1u8; 8 << 20]]).unwrap_err();
-        assert!(matches!(too_large, SnapshotWriteError::Records(_)), "{too_large}");
+        assert!(matches!(too_large, SnapshotError::Records(_)), "{too_large}");
         writer.append_blocking(&[NO_OP]).unwrap();
         assert_eq!(writer.freeze_blocking().unwrap().records, 3);
     }
@@ -318,7 +318,7 @@ on_every_backend! {
         let closed = writer
             .append_blocking(&[vec![1u8; 5 << 20]])
             .and_then(|()| writer.append_blocking(&[vec![1u8; 5 << 20]]));
-        assert!(matches!(closed, Err(SnapshotWriteError::Closed)), "{closed:?}");
+        assert!(matches!(closed, Err(SnapshotError::Closed)), "{closed:?}");
         drop(writer);
         // Open waits for the lanes of the closed log.
         let (log, _) = place.open();

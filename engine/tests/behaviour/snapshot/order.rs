@@ -5,7 +5,7 @@ use crate::support::snapshots::*;
 use crate::support::traced::{Trace, traced_rt};
 use crate::support::{Place, fixtures, wait};
 use kraftlog::bare_log::{AppendError, Replayed};
-use kraftlog::snapshot::{SnapshotWriteError, SnapshotWriter};
+use kraftlog::snapshot::{SnapshotError, SnapshotWriter};
 use kraftlog::{Epoch, ErrorKind, MetadataLog, NodeId, Offset, SnapshotId};
 use std::sync::Arc;
 
@@ -28,7 +28,7 @@ fn traced(place: &Place) -> (MetadataLog, Arc<Trace>) {
 }
 
 /// A snapshot of a megabyte.
-fn snapshot(log: &MetadataLog) -> Result<(), SnapshotWriteError> {
+fn snapshot(log: &MetadataLog) -> Result<(), SnapshotError> {
     let mut writer = log.create_snapshot_blocking(id(4, 1))?;
     writer.append_blocking(&vec![[7u8; 1000]; 1000])?;
     writer.freeze_blocking().map(|_| ())
@@ -44,7 +44,7 @@ fn writer(log: &MetadataLog, end: i64, records: &[Vec<u8>]) -> SnapshotWriter {
     writer
 }
 
-fn assert_refused<T>(refused: Result<T, SnapshotWriteError>) {
+fn assert_refused<T>(refused: Result<T, SnapshotError>) {
     match refused {
         Ok(_) => panic!("not refused"),
         Err(error) => assert_eq!(error.kind(), ErrorKind::Refused, "{error}"),
@@ -74,7 +74,7 @@ on_every_backend! {
             let (log, trace) = traced(&place);
             trace.fail(step, EIO);
             let error = snapshot(&log).unwrap_err();
-            assert!(matches!(error, SnapshotWriteError::Io(_)), "{step}: {error}");
+            assert!(matches!(error, SnapshotError::Io(_)), "{step}: {error}");
             assert_eq!((log.latest_snapshot(), checkpoint_names(&place)), (None, vec![]), "{step}");
             trace.repair();
             log.append_records(Epoch(1), [numbered(9)]).unwrap().durable_blocking().unwrap();
@@ -99,7 +99,7 @@ on_every_backend! {
             let (log, trace) = traced(&place);
             trace.fail(step, EIO);
             let error = snapshot(&log).unwrap_err();
-            assert!(matches!(error, SnapshotWriteError::Fenced(_)), "{step}: {error}");
+            assert!(matches!(error, SnapshotError::Fenced(_)), "{step}: {error}");
             assert_eq!(log.latest_snapshot(), None, "{step}");
             let names = checkpoint_names(&place);
             assert_eq!(names.iter().any(|name| name == NAME), has_name, "{step}: {names:?}");
@@ -108,7 +108,7 @@ on_every_backend! {
             let appended = log.append_records(Epoch(1), [numbered(9)]);
             let appended = appended.and_then(|ticket| ticket.durable_blocking());
             assert!(matches!(appended, Err(AppendError::Fenced(_))), "{step}: {appended:?}");
-            assert!(matches!(snapshot(&log), Err(SnapshotWriteError::Fenced(_))), "{step}");
+            assert!(matches!(snapshot(&log), Err(SnapshotError::Fenced(_))), "{step}");
         }
     }
 

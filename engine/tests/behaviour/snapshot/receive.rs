@@ -6,12 +6,8 @@ use crate::support::sim_node::{
 };
 use crate::support::snapshots::checkpoint_names;
 use crate::support::{batch, chain, lead, voters, wait};
-use kraftlog::bare_log::{
-    AppendError, FetchError, FetchOutcome, Isolation, OpenError, Replayed, TruncateError,
-};
-use kraftlog::snapshot::{
-    SnapshotBytes, SnapshotFault, SnapshotReceiveError, SnapshotReceiver, SnapshotWriteError,
-};
+use kraftlog::bare_log::{AppendError, FetchOutcome, Isolation, LogError, OpenError, Replayed};
+use kraftlog::snapshot::{SnapshotBytes, SnapshotError, SnapshotFault, SnapshotReceiver};
 use kraftlog::{Epoch, EpochEnd, ErrorKind, FetchAnswer, LogConfig, MetadataLog, NodeId, Offset, SnapshotId};
 use kraftlog_io::sim::{Errno, Fault, Latency, Machine, SimDisk, Step};
 use kraftlog_io::{Op, OpenHow};
@@ -110,7 +106,7 @@ on_every_backend! {
             assert_eq!(error.kind(), ErrorKind::Corrupt, "byte {at}: {}", chain(&error));
         }
         let error = refused(&flipped(good.len() - 100));
-        let SnapshotReceiveError::Damaged { fault: SnapshotFault::BadCrc { position, .. }, .. } = error else {
+        let SnapshotError::ReceivedDamaged { fault: SnapshotFault::BadCrc { position, .. }, .. } = error else {
             panic!("{}", chain(&error))
         };
         assert!((100..good.len() as u64 - 100).contains(&position), "byte {position}");
@@ -134,10 +130,10 @@ on_every_backend! {
             let parts = parts(id, &file);
             receiver.write(leader(9), parts[0].clone()).await.unwrap();
             let other = receiver.write(leader(10), parts[1].clone()).await.unwrap_err();
-            assert!(matches!(other, SnapshotReceiveError::OtherLeader { .. }), "{other}");
+            assert!(matches!(other, SnapshotError::OtherLeader { .. }), "{other}");
             for wrong in [&parts[0], &parts[2]] {
                 let error = receiver.write(leader(9), wrong.clone()).await.unwrap_err();
-                assert!(matches!(error, SnapshotReceiveError::OtherPart { position: 100, .. }), "{error}");
+                assert!(matches!(error, SnapshotError::OtherPart { position: 100, .. }), "{error}");
             }
             let bytes = || parts[1].bytes.clone();
             for wrong in [
@@ -147,7 +143,7 @@ on_every_backend! {
                 SnapshotBytes::new(id, 0, 100, bytes()),
             ] {
                 let error = receiver.write(leader(9), wrong).await.unwrap_err();
-                assert!(matches!(error, SnapshotReceiveError::BadPart { position: 100, .. }), "{error}");
+                assert!(matches!(error, SnapshotError::BadPart { position: 100, .. }), "{error}");
             }
             // The connection was lost, and comes back.
             assert_eq!((receiver.position(), receiver.is_complete()), (100, false));
@@ -172,20 +168,20 @@ on_every_backend! {
             // An older epoch, although it ends after the log; another epoch inside of the log.
             for diverged in [id(20, 3), id(8, 1)] {
                 let error = refused(diverged).await;
-                assert!(matches!(error, SnapshotReceiveError::Diverged { .. }), "{error}");
+                assert!(matches!(error, SnapshotError::Diverged { .. }), "{error}");
             }
             let error = refused(id(6, 7)).await;
-            assert!(matches!(error, SnapshotReceiveError::Committed { committed: Offset(6), .. }), "{error}");
+            assert!(matches!(error, SnapshotError::Committed { committed: Offset(6), .. }), "{error}");
             let error = refused(id(5, 5)).await;
-            assert!(matches!(error, SnapshotReceiveError::Write(SnapshotWriteError::AlreadyKnown { .. })), "{error}");
+            assert!(matches!(error, SnapshotError::AlreadyKnown { .. }), "{error}");
             for invalid in [SnapshotId::ZERO, id(-1, 3), id(8, -1)] {
-                assert!(matches!(refused(invalid).await, SnapshotReceiveError::InvalidId { .. }));
+                assert!(matches!(refused(invalid).await, SnapshotError::InvalidId { .. }));
             }
             assert_eq!(described(&log), before);
         });
         lead(&log, 10, 1);
         let error = wait(log.store_snapshot(id(90, 11), leader(11))).unwrap_err();
-        assert!(matches!(error, SnapshotReceiveError::IsLeader { .. }), "{error}");
+        assert!(matches!(error, SnapshotError::IsLeader { .. }), "{error}");
         assert_eq!(checkpoint_names(place).len(), 1);
     }
 
@@ -254,7 +250,7 @@ on_every_backend! {
             let mut incomplete = log.store_snapshot(id(20, 3), leader(9)).await.unwrap();
             incomplete.write(leader(9), parts(id(20, 3), &file).remove(0)).await.unwrap();
             let error = incomplete.finish().await.unwrap_err();
-            assert!(matches!(error, SnapshotReceiveError::Incomplete { position: 100, .. }), "{error}");
+            assert!(matches!(error, SnapshotError::Incomplete { position: 100, .. }), "{error}");
         });
         place.wait_until(|| checkpoint_names(place).is_empty());
         place.run(async {
@@ -282,7 +278,7 @@ on_every_backend! {
             let (first, second) = both(first.finish(), second.finish()).await;
             assert!(first.unwrap().has_replaced_log);
             let error = second.unwrap_err();
-            assert!(matches!(error, SnapshotReceiveError::Write(SnapshotWriteError::AlreadyKnown { .. })), "{error}");
+            assert!(matches!(error, SnapshotError::AlreadyKnown { .. }), "{error}");
             assert_replaced(&log).await;
         });
         place.wait_until(|| checkpoint_names(place) == [NAME]);
@@ -324,7 +320,7 @@ on_every_backend! {
         place.write(&place.part().join(NAME), &bad);
         let (log, _) = place.open();
         let error = wait(log.truncate_to_latest_snapshot()).unwrap_err();
-        assert!(matches!(error, TruncateError::DamagedSnapshot(_)), "{error}");
+        assert!(matches!(error, LogError::DamagedSnapshot(_)), "{error}");
         assert_eq!((error.kind(), log.end_offset()), (ErrorKind::Corrupt, Offset(30)));
         place.run(follow(&log, 2, 30..31));
     }
@@ -352,7 +348,7 @@ on_every_backend! {
             log.follow(Epoch(9), NodeId(1)).await.unwrap();
             let diverging = FetchAnswer::Diverging(EpochEnd { epoch: Epoch(2), end_offset: Offset(3) });
             let late = log.apply_fetch(leader(4), log.position(), diverging.clone()).await.unwrap_err();
-            assert!(matches!(late, FetchError::Append(AppendError::NotFollowing { .. })), "{late}");
+            assert!(matches!(late, LogError::Append(AppendError::NotFollowing { .. })), "{late}");
             let truncated = log.apply_fetch(leader(9), log.position(), FetchAnswer::Diverging(EpochEnd { epoch: Epoch(4), end_offset: Offset(6) }));
             assert!(matches!(truncated.await.unwrap(), FetchOutcome::Truncated(Offset(5))));
             let again = log.apply_fetch(leader(9), log.position(), records(batch(5, 4, 2), 5)).await.unwrap();
@@ -373,7 +369,7 @@ on_every_backend! {
             let mut receiver = log.store_snapshot(id(40, 9), leader(9)).await.unwrap();
             log.follow(Epoch(10), NodeId(3)).await.unwrap();
             let error = receiver.write(leader(9), parts(id(40, 9), &[1]).remove(0)).await.unwrap_err();
-            assert!(matches!(error, SnapshotReceiveError::NotFollowing { .. }), "{error}");
+            assert!(matches!(error, SnapshotError::NotFollowing { .. }), "{error}");
         });
     }
 }
@@ -709,7 +705,7 @@ fn a_snapshot_of_a_newer_epoch_than_that_of_its_leader_is_refused() {
         let log = open(&machine).await;
         follow(&log, 2, 0..11).await;
         let error = log.store_snapshot(id(20, 10), leader(9)).await.unwrap_err();
-        assert!(matches!(error, SnapshotReceiveError::InvalidId { .. }), "{error}");
+        assert!(matches!(error, SnapshotError::InvalidId { .. }), "{error}");
     });
 }
 

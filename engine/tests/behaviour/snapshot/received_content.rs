@@ -6,7 +6,7 @@ use crate::support::{append_from_leader, batch, chain};
 use kraftlog::bare_log::Isolation;
 use kraftlog::codecs::batch::{BatchHeader, CRC_FROM, HEADER_BYTES};
 use kraftlog::codecs::crc;
-use kraftlog::snapshot::{Head, SnapshotEncoder, SnapshotFault, SnapshotReceiveError, SnapshotWriteError};
+use kraftlog::snapshot::{Head, SnapshotEncoder, SnapshotError, SnapshotFault};
 use kraftlog::{Epoch, ErrorKind, LogConfig, Offset};
 
 /// A snapshot with one batch of these records between header and footer, and where the batch begins.
@@ -31,7 +31,7 @@ on_every_backend! {
             let error = place.run(receive(&log, id(20, 3), file)).unwrap_err();
             assert_eq!((described(&log), checkpoint_names(place)), (before.clone(), vec![]), "{}", chain(&error));
             let kind = error.kind();
-            let SnapshotReceiveError::Damaged { fault, .. } = error else { panic!("{}", chain(&error)) };
+            let SnapshotError::ReceivedDamaged { fault, .. } = error else { panic!("{}", chain(&error)) };
             (fault, kind)
         };
         // Not a metadata record, and one of a newer release. The checksums are right.
@@ -78,7 +78,7 @@ on_every_backend! {
             let before = described(&log);
             for (end, base) in [(5, 0), (11, 10), (19, 10)] {
                 let error = receive(&log, id(end, 3), &file(id(end, 3), 5)).await.unwrap_err();
-                assert!(matches!(error, SnapshotReceiveError::InsideBatch { batch, .. } if batch == Offset(base)), "{}", chain(&error));
+                assert!(matches!(error, SnapshotError::InsideBatch { batch, .. } if batch == Offset(base)), "{}", chain(&error));
                 assert_eq!((error.kind(), described(&log)), (ErrorKind::Refused, before.clone()));
             }
             for end in [10, 20] {
@@ -96,11 +96,11 @@ on_every_backend! {
             place.run(async {
                 let path = place.part().join("00000000000000000020-0000000003.checkpoint");
                 let known = receive(&log, id(20, 3), &content).await.unwrap_err();
-                assert!(matches!(known, SnapshotReceiveError::Write(SnapshotWriteError::AlreadyKnown { .. })), "{known}");
+                assert!(matches!(known, SnapshotError::AlreadyKnown { .. }), "{known}");
                 place.remove(&path);
                 // A snapshot with the same end and another epoch does not fit this log.
                 let other = receive(&log, id(20, 2), &file(id(20, 2), 5)).await.unwrap_err();
-                assert!(matches!(other, SnapshotReceiveError::Diverged { .. }), "{}", chain(&other));
+                assert!(matches!(other, SnapshotError::Diverged { .. }), "{}", chain(&other));
                 assert!(!receive(&log, id(20, 3), &content).await.unwrap().has_replaced_log);
                 assert_eq!((log.start_offset(), log.end_offset()), (Offset(20), Offset(end)));
                 let mut reader = log.open_snapshot(id(20, 3)).await.unwrap();

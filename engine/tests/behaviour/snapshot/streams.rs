@@ -5,7 +5,7 @@ use crate::support::records::{abort, begin, end, version};
 use crate::support::sim_node::{machine, open};
 use crate::support::snapshots::{checkpoint_names, lived, numbered};
 use crate::support::{batch, big_batch, voters_batch, wait};
-use kraftlog::snapshot::{EncodeRefusal, SnapshotReceiveError, SnapshotWriteError};
+use kraftlog::snapshot::{EncodeRefusal, SnapshotError};
 use kraftlog::{Bytes, Epoch, Offset};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions, Batches};
 use kraftlog_io::sim::Latency;
@@ -57,7 +57,7 @@ on_every_backend! {
         log.update_high_watermark(log.append_records_and_wait(Epoch(1), [version(30)]).unwrap().end());
         let mut writer = log.create_snapshot_blocking(id(1, 1)).unwrap();
         let mut refusal = |bytes| match wait(writer.append_batch(bytes)) {
-            Err(SnapshotWriteError::Records(refusal)) => refusal,
+            Err(SnapshotError::Records(refusal)) => refusal,
             other => panic!("{other:?}"),
         };
 
@@ -93,11 +93,11 @@ on_every_backend! {
         let complete = file(id(50, 2), 40);
         let batch_ends = Batches::new(&complete).skip(1).map(|(position, _)| position);
         for len in batch_ends.chain([1, complete.len() - 1]) {
-            assert!(matches!(store(&complete[..len]), Err(SnapshotReceiveError::Damaged { .. })), "{len}");
+            assert!(matches!(store(&complete[..len]), Err(SnapshotError::ReceivedDamaged { .. })), "{len}");
         }
-        assert!(matches!(store(&complete.repeat(2)), Err(SnapshotReceiveError::Damaged { .. })));
+        assert!(matches!(store(&complete.repeat(2)), Err(SnapshotError::ReceivedDamaged { .. })));
         assert_eq!(checkpoint_names(place), [""; 0]);
-        assert!(matches!(store(&[]), Err(SnapshotReceiveError::Incomplete { .. })));
+        assert!(matches!(store(&[]), Err(SnapshotError::Incomplete { .. })));
         assert_eq!(described(&log), before);
 
         assert!(store(&complete).unwrap().has_replaced_log);
@@ -111,11 +111,11 @@ on_every_backend! {
         wait(receiver.write(leader(9), parts(id(50, 2), &complete).remove(0))).unwrap();
 
         let twice = wait(receiver.write_at(leader(9), 0, complete.slice(..100)));
-        assert!(matches!(twice, Err(SnapshotReceiveError::OtherPart { .. })));
+        assert!(matches!(twice, Err(SnapshotError::OtherPart { .. })));
         let of_other = wait(receiver.write_at(leader(10), 100, complete.slice(100..)));
-        assert!(matches!(of_other, Err(SnapshotReceiveError::OtherLeader { .. })));
+        assert!(matches!(of_other, Err(SnapshotError::OtherLeader { .. })));
         let too_long = wait(receiver.write_at(leader(9), 100, complete));
-        assert!(matches!(too_long, Err(SnapshotReceiveError::BadPart { .. })));
+        assert!(matches!(too_long, Err(SnapshotError::BadPart { .. })));
     }
 }
 
@@ -135,6 +135,6 @@ fn an_own_snapshot_is_outdated_if_one_from_the_leader_replaces_the_log_during_it
         assert_eq!(log.start_offset(), Offset(50));
 
         let error = creation.await.unwrap_err();
-        assert!(matches!(error, SnapshotWriteError::Outdated { .. }), "{error}");
+        assert!(matches!(error, SnapshotError::Outdated { .. }), "{error}");
     });
 }

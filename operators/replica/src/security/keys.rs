@@ -1,7 +1,7 @@
 //! Finds the value of a key. In a `server.properties`, the key of a listener comes before the general one.
 
 use crate::error::Cause;
-use kraftlog_core::settings::{Location, ProviderFault, Settings};
+use kraftlog_core::settings::{ConfigError, Location, ProviderFault, Settings};
 use std::error::Error;
 
 const STRIMZI: &str = "io.strimzi.kafka.Kubernetes";
@@ -34,8 +34,8 @@ pub(super) struct Keys<'a> {
 impl<'a> Keys<'a> {
     /// The trimmed value.
     pub(super) fn get(&self, key: &str) -> Result<Option<&'a str>, SettingError> {
-        let value = self.settings.get(&self.name(key)).map_err(|cause| match &*cause.fault {
-            ProviderFault::ForeignClass(class) if class.starts_with(STRIMZI) => {
+        let value = self.settings.get(&self.name(key)).map_err(|cause| match &cause {
+            ConfigError::Provider { fault, .. } if matches!(&**fault, ProviderFault::ForeignClass(class) if class.starts_with(STRIMZI)) => {
                 self.error(key, STRIMZI_ADVICE)
             }
             _ => self.error(key, cause),

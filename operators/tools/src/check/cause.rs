@@ -7,7 +7,7 @@ use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::bare_log::OpenError;
 use kraftlog_core::bootstrap::{BootstrapError, KafkaLimit};
 use kraftlog_core::node::{LogDirError, NodeConfig, StartError, StartWarning};
-use kraftlog_core::settings::{Location, ProviderError};
+use kraftlog_core::settings::{ConfigError, Location};
 use kraftlog_core::snapshot::SnapshotFault;
 use kraftlog_core::{Epoch, ErrorKind, Offset};
 use kraftlog_io::{IoError, LockError};
@@ -30,7 +30,7 @@ pub enum Cause {
     #[error("{key} {rule}; correct it in {location}")]
     Setting { key: &'static str, rule: &'static str, location: Location },
     #[error("a setting cannot be resolved")]
-    Provider(#[from] ProviderError),
+    Provider(#[from] ConfigError),
 
     #[error(transparent)]
     Refused(#[from] StartError),

@@ -3,7 +3,8 @@
 use super::cause::Cause;
 use super::finding::{Effect, Finding};
 use kraftlog_core::internal::refused_timers;
-use kraftlog_core::node::{ConfigError, NodeConfig};
+use kraftlog_core::node::NodeConfig;
+use kraftlog_core::settings::ConfigError;
 
 /// A node starts with a value of these that Kafka refuses, and warns.
 const TOLERATED: [&str; 3] = [
@@ -19,7 +20,7 @@ pub(super) fn check(config: &NodeConfig, findings: &mut Vec<Finding>) {
 
     for (key, error) in refused_timers(config.settings()) {
         let rule = match error {
-            ConfigError::Provider(_) => {
+            ConfigError::Provider { .. } => {
                 "must not need a config provider that fails in kraftlog, or `Member::run` ends at once"
             }
             _ if key.contains("backoff") => {

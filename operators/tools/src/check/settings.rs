@@ -9,7 +9,7 @@ use super::relations::{self, Value};
 use kraftlog_codecs::properties::trim;
 use kraftlog_core::internal::parse_listener;
 use kraftlog_core::node::{Listener, NodeConfig, ProcessRole};
-use kraftlog_core::settings::ProviderFault;
+use kraftlog_core::settings::{ConfigError, ProviderFault};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
@@ -48,8 +48,8 @@ pub(super) fn check(config: &NodeConfig, findings: &mut Vec<Finding>) -> Option<
     let is_read = |key: &&String| KEYS.contains(&key.as_str()) || key.ends_with(MECHANISMS);
     for error in config.settings().provider_errors() {
         let only_kafka_knows = matches!(
-            *error.fault,
-            ProviderFault::ForeignClass(_) | ProviderFault::Pattern(_) | ProviderFault::TooLarge
+            &error,
+            ConfigError::Provider { fault, .. } if matches!(**fault, ProviderFault::ForeignClass(_) | ProviderFault::Pattern(_) | ProviderFault::TooLarge)
         );
         findings.push(Finding::kafka(if only_kafka_knows { Effect::Warning } else { Effect::Stops }, error));
     }

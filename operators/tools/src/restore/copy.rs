@@ -16,7 +16,7 @@ use kraftlog_codecs::meta_properties::MetaProperties;
 use kraftlog_codecs::names;
 use kraftlog_codecs::quorum::QuorumState;
 use kraftlog_core::bare_log::OpenError;
-use kraftlog_core::control::ControlError;
+use kraftlog_core::control::ControlFault;
 use kraftlog_core::internal::intact_batch;
 use kraftlog_core::node::NodeConfig;
 use kraftlog_core::{Endpoint, Epoch, NodeId, Offset, VoterSet};
@@ -372,7 +372,7 @@ fn refuse_if_not_continued(Directory { report, details, .. }: &Directory) -> Res
 
     match (&details.cannot_continue, newer_quorum) {
         (None, _) => Ok(()),
-        (Some(OpenError::Control(ControlError::Undecodable { .. })), Some(finding)) => {
+        (Some(OpenError::Control(ControlFault::Undecodable { .. })), Some(finding)) => {
             Err(CopyError::NotUnderstood(Box::new(finding.clone())))
         }
         (Some(error), _) => Err(error.clone().into()),

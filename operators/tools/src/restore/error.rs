@@ -6,8 +6,8 @@ use kraftlog_codecs::batch;
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::meta_properties::MetaPropertiesError;
 use kraftlog_codecs::quoted::Quoted;
-use kraftlog_core::bare_log::{AppendError, CloseError, DirError, EpochError, OpenError, QuorumWriteError};
-use kraftlog_core::control::ControlError;
+use kraftlog_core::bare_log::{AppendError, ElectionError, LogError, OpenError};
+use kraftlog_core::control::ControlFault;
 use kraftlog_core::internal::io_kind;
 use kraftlog_core::node::{IdentityError, LogDirError};
 use kraftlog_core::{Epoch, ErrorKind, NodeId, Offset};
@@ -40,7 +40,7 @@ pub enum CopyError {
     #[error(transparent)]
     Log(#[from] OpenError),
     #[error(transparent)]
-    Control(#[from] ControlError),
+    Control(#[from] ControlFault),
     #[error(transparent)]
     Io(#[from] IoError),
     #[error(transparent)]
@@ -58,7 +58,7 @@ impl CopyError {
                 self,
                 CopyError::Log(
                     OpenError::MigrationUnfinished { .. }
-                        | OpenError::Control(ControlError::UnsupportedKRaftVersion { .. })
+                        | OpenError::Control(ControlFault::UnsupportedKRaftVersion { .. })
                 )
             )
     }
@@ -185,15 +185,15 @@ pub enum RestoreError {
     #[error("the new log cannot be written")]
     Append(#[from] AppendError),
     #[error("the new log cannot be written")]
-    Epoch(#[from] EpochError),
+    Epoch(#[source] ElectionError),
     #[error("the vote cannot be written")]
-    Vote(#[from] QuorumWriteError),
+    Vote(#[source] ElectionError),
     #[error("the new log cannot be closed")]
-    Close(#[from] CloseError),
+    Close(#[source] LogError),
     #[error(transparent)]
     Locked(#[from] LockError),
     #[error(transparent)]
-    Dir(#[from] DirError),
+    Dir(OpenError),
     #[error(transparent)]
     Io(#[from] IoError),
     #[error("the quorum in {} is dynamic, and cannot become static again; restore a dynamic quorum, for Kafka 3.9 or later", dir.display())]

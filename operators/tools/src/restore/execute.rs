@@ -120,7 +120,8 @@ impl RestorePlan {
             copy_files(disk, &self.chosen, &staged, on_event).await?;
         }
         self.refuse_changed_copy(disk).await?;
-        let dir = MetadataDir::with_rt(&dirs.stage, Arc::clone(rt), backend).await?;
+        let dir =
+            MetadataDir::with_rt(&dirs.stage, Arc::clone(rt), backend).await.map_err(RestoreError::Dir)?;
         let mut config = self.config.log_config();
         // No vote names this node as leader yet, and the log would ask for one.
         config.node_id = None;
@@ -131,7 +132,7 @@ impl RestorePlan {
         // Also after a failure: the log would still write while the caller tries again.
         let closed = log.close().await;
         let fit_end = appended?;
-        closed?;
+        closed.map_err(RestoreError::Close)?;
         if let Some(fitted) = self.fitting.fitted() {
             let id = SnapshotId { end_offset: fit_end, epoch: self.epoch };
             let voters = (self.quorum == QuorumKind::Dynamic).then(|| self.voters());
@@ -155,7 +156,7 @@ impl RestorePlan {
             return Err(RestoreError::CopyDiffers { found: log.end_offset(), expected: self.chosen.end });
         }
         if !self.is_join {
-            log.initialize_leader_epoch(self.epoch).await?;
+            log.initialize_leader_epoch(self.epoch).await.map_err(RestoreError::Epoch)?;
             if self.quorum == QuorumKind::Dynamic {
                 self.append_voter(log).await?;
             }
@@ -170,7 +171,7 @@ impl RestorePlan {
             },
         };
         let vote = QuorumState { leader_id: None, leader_epoch: self.epoch.0, voted: None, version_data };
-        log.quorum_state().write(&vote).await?;
+        log.quorum_state().write(&vote).await.map_err(RestoreError::Vote)?;
         Ok(log.end_offset() - 1)
     }
 

@@ -39,7 +39,7 @@ mod topic;
 mod write;
 
 use args::{Command, NodeDir};
-use kraftlog::bare_log::{DirError, MetadataDir};
+use kraftlog::bare_log::{MetadataDir, OpenError};
 use kraftlog::{ErrorKind, LogConfig, MetadataLog, NodeId};
 use kraftlog_io::BackendChoice;
 use kraftlog_io::rt::block_on;
@@ -61,7 +61,7 @@ fn main() -> ExitCode {
         Err(error) => {
             eprintln!("{}", with_causes(&*error));
             let locked =
-                error.downcast_ref::<DirError>().is_some_and(|error| error.kind() == ErrorKind::Locked);
+                error.downcast_ref::<OpenError>().is_some_and(|error| error.kind() == ErrorKind::Locked);
             ExitCode::from(if locked { 4 } else { 1 })
         }
     }

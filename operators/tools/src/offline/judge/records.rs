@@ -13,7 +13,7 @@ use kraftlog_codecs::features::{METADATA_VERSION, replaces_metadata_version};
 use kraftlog_codecs::metadata::{Framed, MetadataRecord, PartitionRecord};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::bare_log::OpenError;
-use kraftlog_core::control::{ControlError, KRAFT_VERSION_MAX};
+use kraftlog_core::control::{ControlFault, KRAFT_VERSION_MAX};
 use kraftlog_core::internal::{check_kraft_version, refuse_migration};
 use kraftlog_core::{NodeId, Offset, VoterSet};
 use std::path::{Path, PathBuf};
@@ -157,7 +157,7 @@ impl Records {
                     let unknown = Unknown::of_undecodable_control(key, value).ok_or(cause)?;
                     self.add_unknown(source, record.offset, &unknown);
                     let offset = source.locate(record.offset, ()).offset;
-                    self.newer_quorum.get_or_insert(ControlError::Undecodable { offset, cause }.into());
+                    self.newer_quorum.get_or_insert(ControlFault::Undecodable { offset, cause }.into());
                     continue;
                 }
             };

@@ -107,7 +107,10 @@ pub(super) fn finding(part_dir: &Path, error: OpenError) -> Result<Option<Findin
             let remedy = Remedy::Operator(if is_of_node { VANISHED_OF_NODE } else { VANISHED_ALONE });
             Finding { remedy, ..Finding::new(Kind::LostRecords, path, expected, "no segment") }
         }
-        OpenError::Config(_)
+        OpenError::Config { .. }
+        | OpenError::Lock(_)
+        | OpenError::OfTheLog { .. }
+        | OpenError::Backend(_)
         | OpenError::Snapshot(_)
         | OpenError::Control(_)
         | OpenError::LaneGone

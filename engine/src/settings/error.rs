@@ -1,11 +1,12 @@
-//! Why a configuration is refused, in the words of Kafka.
+//! Why a configuration cannot be read or is refused, in the words of Kafka.
 
-use crate::settings::ProviderError;
+use super::file::{FileFault, UnreadableFile};
+use super::provider_files::SUM_BYTES_MAX;
 use crate::values::ids::NodeId;
-use std::fmt;
+use kraftlog_codecs::quoted::Quoted;
 use std::path::PathBuf;
 
-/// Why a configuration is refused. `Display` is Kafka's message.
+/// Why a configuration cannot be read, or is refused. `Display` is Kafka's message, if it has one.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the variants")]
@@ -27,14 +28,16 @@ pub enum ConfigError {
     NoQuorum,
     #[error(
         "requirement failed: If process.roles contains the 'controller' role, the node id {node_id} must be \
-         included in the set of voters controller.quorum.voters={voters}"
+         included in the set of voters controller.quorum.voters={}",
+        scala_set(voters)
     )]
-    NotAVoter { node_id: NodeId, voters: VoterIds },
+    NotAVoter { node_id: NodeId, voters: Vec<NodeId> },
     #[error(
         "requirement failed: If process.roles contains just the 'broker' role, the node id {node_id} must \
-         not be included in the set of voters controller.quorum.voters={voters}"
+         not be included in the set of voters controller.quorum.voters={}",
+        scala_set(voters)
     )]
-    BrokerIsVoter { node_id: NodeId, voters: VoterIds },
+    BrokerIsVoter { node_id: NodeId, voters: Vec<NodeId> },
     #[error("Error creating broker listeners from '[{listeners}]': {reason}")]
     Listeners { listeners: String, reason: String },
     #[error(
@@ -70,20 +73,48 @@ pub enum ConfigError {
         first.display(), second.display()
     )]
     TwoSpellings { first: PathBuf, second: PathBuf },
-    #[error(transparent)]
-    Provider(#[from] ProviderError),
+    #[error("{} depends on the config provider {}: {fault}", key.escape_debug(), Quoted(provider))]
+    Provider { key: String, provider: String, fault: Box<ProviderFault> },
+    #[error("{}: {fault}", path.display())]
+    File { path: PathBuf, fault: FileFault },
 }
 
-/// The ids of `controller.quorum.voters`. `Display` is that of a Scala set, for Kafka's messages.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct VoterIds(pub Vec<NodeId>);
-
-impl fmt::Display for VoterIds {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Set(")?;
-        for (i, id) in self.0.iter().enumerate() {
-            write!(f, "{}{id}", if i == 0 { "" } else { ", " })?;
-        }
-        f.write_str(")")
+impl From<UnreadableFile> for ConfigError {
+    fn from(UnreadableFile { path, fault }: UnreadableFile) -> ConfigError {
+        ConfigError::File { path, fault }
     }
+}
+
+/// Why a config provider fails.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "the messages describe the variants")]
+pub enum ProviderFault {
+    #[error(
+        "its class {} does not come with Kafka, so kraftlog cannot run it; check the spelling, or use a copy of the \
+         configuration that has the value itself", Quoted(.0)
+    )]
+    ForeignClass(String),
+    #[error("its class {} ends with a blank, so Kafka does not find it; remove the blank", Quoted(.0))]
+    BlankInClass(String),
+    #[error("an environment variable has no path and no default value; write ${{provider:NAME}}")]
+    PathOfVariable,
+    #[error("kraftlog cannot use its allowlist.pattern: {0}; correct or simplify the pattern")]
+    Pattern(String),
+    #[error("{} in its allowed.paths must be an absolute path that exists, without blanks around it", Quoted(.0))]
+    AllowedPath(String),
+    #[error("could not read {}: {fault}", path.display())]
+    File { path: PathBuf, fault: FileFault },
+    #[error(
+        "the value has more than {PLACEHOLDERS_MAX} placeholders, or the files and results of all placeholders have more than {} MiB; \
+         use fewer or smaller ones", SUM_BYTES_MAX >> 20
+    )]
+    TooLarge,
+}
+
+/// Largest number of placeholders in one value.
+pub(super) const PLACEHOLDERS_MAX: usize = 256;
+
+fn scala_set(ids: &[NodeId]) -> String {
+    format!("Set({})", Vec::from_iter(ids.iter().map(ToString::to_string)).join(", "))
 }

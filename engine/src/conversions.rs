@@ -1,0 +1,39 @@
+//! Lets `?` convert each error of the engine, and of the crates below it, into an [`EngineError`].
+
+use crate::values::engine_error::EngineError;
+use crate::values::error::{ErrorKind, backend_kind, io_kind, lock_kind};
+
+/// Converts each of these types, with the kind that the function returns.
+macro_rules! convert {
+    ($kind:expr => $($error:ty),+ $(,)?) => {$(
+        impl From<$error> for EngineError {
+            fn from(error: $error) -> EngineError {
+                let kind: fn(&$error) -> ErrorKind = $kind;
+                EngineError::new(kind(&error), error)
+            }
+        }
+    )+};
+}
+
+convert!(|error| error.kind() =>
+    crate::bare_log::AppendError,
+    crate::bare_log::ElectionError,
+    crate::bare_log::LogError,
+    crate::bare_log::OpenError,
+    crate::bootstrap::BootstrapError,
+    crate::format::FormatError,
+    crate::loader::LoadError,
+    crate::node::StartError,
+    crate::snapshot::SnapshotError,
+);
+convert!(|_| ErrorKind::Invalid =>
+    crate::settings::ConfigError,
+    kraftlog_codecs::error::EncodeError,
+    kraftlog_codecs::properties::PropertiesError,
+);
+convert!(|_| ErrorKind::Corrupt => crate::bootstrap::HistoryError, kraftlog_codecs::error::DecodeError);
+convert!(|_| ErrorKind::Fenced => crate::bare_log::Fenced);
+convert!(|_| ErrorKind::Refused => crate::node::IdentityError, kraftlog_image::ReplayError, kraftlog_image::WriteError);
+convert!(io_kind => kraftlog_io::IoError);
+convert!(lock_kind => kraftlog_io::lock::LockError);
+convert!(backend_kind => kraftlog_io::BackendError);
