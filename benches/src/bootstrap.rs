@@ -7,7 +7,7 @@ use crate::place::must;
 use crate::subject::Subject;
 use kraftlog::LogConfig;
 use kraftlog::bootstrap::{Bootstrap, ReplayedState};
-use kraftlog::format::{CheckpointTimes, zero_checkpoint};
+use kraftlog::internal::{CheckpointTimes, zero_checkpoint};
 use kraftlog_codecs::metadata::{MetadataRecord, UserScramCredentialRecord};
 use kraftlog_codecs::names::{METADATA_PARTITION_DIR, checkpoint_name};
 use kraftlog_io::BackendChoice;

@@ -199,7 +199,7 @@ impl Subject {
         }
         let frozen = must(writer.freeze_blocking(), &self.path);
         let part_dir = self.path.join(kraftlog_codecs::names::METADATA_PARTITION_DIR);
-        Checkpoint { id, path: kraftlog::snapshot::checkpoint_path(&part_dir, id), bytes: frozen.bytes }
+        Checkpoint { id, path: kraftlog::internal::checkpoint_path(&part_dir, id), bytes: frozen.bytes }
     }
 
     /// Reads a snapshot as a stream, with a lane that reads ahead, and decodes every record. Returns the

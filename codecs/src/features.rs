@@ -250,7 +250,7 @@ impl MetadataVersion {
     }
 
     /// Version of RegisterControllerRecord. `None` below 3.7-IV0, which does not have this record.
-    pub const fn register_controller_version(self) -> Option<i16> {
+    pub(crate) const fn register_controller_version(self) -> Option<i16> {
         if self.has_controller_registration() { Some(0) } else { None }
     }
 }

@@ -65,7 +65,7 @@ impl<'o> Object<'o> {
 
 /// Writes an array. `value` is called for each item and appends one value.
 #[inline]
-pub fn put_array<T>(
+pub(crate) fn put_array<T>(
     out: &mut Vec<u8>,
     items: impl IntoIterator<Item = T>,
     mut value: impl FnMut(&mut Vec<u8>, T),
@@ -84,7 +84,7 @@ pub fn put_array<T>(
 
 /// Writes `null`.
 #[inline]
-pub fn put_null(out: &mut Vec<u8>) {
+pub(crate) fn put_null(out: &mut Vec<u8>) {
     out.extend_from_slice(b"null");
 }
 

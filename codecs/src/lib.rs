@@ -25,12 +25,14 @@ pub mod batch;
 pub mod compress;
 pub mod control;
 pub mod crc;
+#[doc(hidden)]
 pub mod cursor;
 pub mod encoding;
 pub mod epochs;
 pub mod error;
 pub mod features;
 pub mod index;
+#[doc(hidden)]
 pub mod json;
 pub mod meta_properties;
 pub mod metadata;
@@ -40,10 +42,12 @@ pub mod partition_metadata;
 pub mod producer_snapshot;
 pub mod properties;
 pub mod quorum;
+#[doc(hidden)]
 pub mod quoted;
 pub mod secrets;
 pub mod tagged;
 mod text_lines;
 pub mod transactions;
 pub mod uuid;
+#[doc(hidden)]
 pub mod varint;

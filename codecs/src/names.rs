@@ -302,7 +302,7 @@ pub fn checkpoint_deleted_name(end_offset: i64, epoch: i32) -> String {
 ///
 /// # Panics
 /// If a number is negative.
-pub fn checkpoint_id(end_offset: i64, epoch: i32) -> String {
+pub(crate) fn checkpoint_id(end_offset: i64, epoch: i32) -> String {
     assert!(end_offset >= 0, "the end offset of a snapshot is negative: {end_offset}");
     assert!(epoch >= 0, "the epoch of a snapshot is negative: {epoch}");
     format!("{end_offset:020}-{epoch:010}")
@@ -311,11 +311,6 @@ pub fn checkpoint_id(end_offset: i64, epoch: i32) -> String {
 /// The name of a file that is marked for deletion.
 pub fn deleted_name(name: &str) -> String {
     format!("{name}.deleted")
-}
-
-/// The name of the temporary file that will replace `name`.
-pub fn temporary_name(name: &str) -> String {
-    format!("{name}{TEMPORARY_SUFFIX}")
 }
 
 /// The state of a partition, as given by the suffix of its directory.

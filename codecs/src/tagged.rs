@@ -74,7 +74,7 @@ impl<'a> UnknownTags<'a> {
     /// # Errors
     /// [`EncodeError::TagOrder`] if one is below.
     #[inline]
-    pub fn check_above(&self, known_end: u32) -> Result<(), EncodeError> {
+    pub(crate) fn check_above(&self, known_end: u32) -> Result<(), EncodeError> {
         if self.is_empty() {
             return Ok(());
         }
@@ -113,7 +113,7 @@ impl fmt::Debug for UnknownTagsBuf {
 impl UnknownTagsBuf {
     /// Borrows the fields.
     #[inline]
-    pub const fn as_tags(&self) -> UnknownTags<'_> {
+    pub(crate) const fn as_tags(&self) -> UnknownTags<'_> {
         UnknownTags { raw: &self.raw, count: self.count }
     }
 
@@ -237,7 +237,7 @@ fn check_order(last: &mut Option<u32>, tag: u32) -> Result<(), DecodeError> {
 /// [`EncodeError::TagOrder`] if an unknown tag is below `known_end`, [`EncodeError::TooLong`] if there are
 /// too many fields.
 #[inline]
-pub fn put_count(
+pub(crate) fn put_count(
     out: &mut impl Put,
     known: u32,
     known_end: u32,
@@ -254,7 +254,7 @@ pub fn put_count(
 /// # Errors
 /// [`EncodeError::TooLong`] if the size does not fit.
 #[inline]
-pub fn put_field_head(out: &mut impl Put, tag: u32, size: usize) -> Result<(), EncodeError> {
+pub(crate) fn put_field_head(out: &mut impl Put, tag: u32, size: usize) -> Result<(), EncodeError> {
     let bytes = i32::try_from(size).map_err(|_| EncodeError::TooLong { len: size })?;
     out.put_uvarint(tag);
     out.put_uvarint(bytes.cast_unsigned());
@@ -263,21 +263,15 @@ pub fn put_field_head(out: &mut impl Put, tag: u32, size: usize) -> Result<(), E
 
 /// Writes the unknown fields, after the known ones.
 #[inline]
-pub fn put_unknown(out: &mut impl Put, unknown: &UnknownTags<'_>) {
+pub(crate) fn put_unknown(out: &mut impl Put, unknown: &UnknownTags<'_>) {
     out.put(unknown.raw);
 }
 
 /// Writes the section of a schema that has no tags.
 #[inline]
-pub fn put_section(out: &mut impl Put, unknown: &UnknownTags<'_>) {
+pub(crate) fn put_section(out: &mut impl Put, unknown: &UnknownTags<'_>) {
     out.put_uvarint(unknown.count);
     out.put(unknown.raw);
-}
-
-/// Number of bytes that [`put_section`] writes.
-#[inline]
-pub fn section_size(unknown: &UnknownTags<'_>) -> usize {
-    varint::size_u32(unknown.count) + unknown.raw.len()
 }
 
 #[cfg(test)]

@@ -17,19 +17,19 @@ pub const fn zigzag32(v: i32) -> u32 {
 
 /// The inverse of [`zigzag32`].
 #[inline]
-pub const fn unzigzag32(v: u32) -> i32 {
+pub(crate) const fn unzigzag32(v: u32) -> i32 {
     (v >> 1).cast_signed() ^ -((v & 1).cast_signed())
 }
 
 /// Maps a signed value to an unsigned one, so that values near zero are small.
 #[inline]
-pub const fn zigzag64(v: i64) -> u64 {
+pub(crate) const fn zigzag64(v: i64) -> u64 {
     ((v << 1) ^ (v >> 63)).cast_unsigned()
 }
 
 /// The inverse of [`zigzag64`].
 #[inline]
-pub const fn unzigzag64(v: u64) -> i64 {
+pub(crate) const fn unzigzag64(v: u64) -> i64 {
     (v >> 1).cast_signed() ^ -((v & 1).cast_signed())
 }
 
@@ -42,7 +42,7 @@ pub const fn size_u32(v: u32) -> usize {
 
 /// Size of `v` as an unsigned 64-bit varint in bytes.
 #[inline]
-pub const fn size_u64(v: u64) -> usize {
+pub(crate) const fn size_u64(v: u64) -> usize {
     (70 - (v | 1).leading_zeros() as usize) / 7
 }
 

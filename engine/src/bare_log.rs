@@ -44,6 +44,7 @@ pub use crate::values::hold::RetentionHold;
 pub use crate::values::ids::Leader;
 pub use crate::values::outcome::append::{AppendError, Appended};
 pub use crate::values::outcome::close::CloseReport;
+pub use crate::values::outcome::control::ControlFault;
 pub use crate::values::outcome::election_error::ElectionError;
 pub use crate::values::outcome::log_error::LogError;
 pub use crate::values::outcome::open_error::{Evidence, OpenError, ValidAfter};

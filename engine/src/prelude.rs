@@ -3,8 +3,8 @@
 pub use crate::format::{FormatRequest, format};
 pub use crate::node::NodeConfig;
 pub use crate::quorum::{
-    Answer, BeginEpochRequest, Cluster, Commit, EndEpochRequest, Event, FetchReply, FetchRequest, Follower,
-    Leadership, Member, NewRecords, Refusal, Subscription, VoteRequest, Wanted,
+    Answer, BeginEpochRequest, Cluster, Commit, EndEpochRequest, Event, FetchReply, FetchRequest, Leadership,
+    Member, NewRecords, Refusal, Subscription, VoteRequest, Wanted,
 };
 pub use crate::values::election::{Election, ReplicaKey};
 pub use crate::values::engine_error::EngineError;

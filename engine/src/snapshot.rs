@@ -8,10 +8,8 @@
 
 // This file has only the public paths. The code is in the layers, which say what runs it and what it locks.
 
-pub use crate::contents::catalog::{Catalog, checkpoint_path};
 pub use crate::files::snapshot::batches::SnapshotBatch;
 pub use crate::files::snapshot::complete::SnapshotSummary;
-pub use crate::files::snapshot::encode::{Head, SnapshotEncoder};
 pub use crate::files::snapshot::without_log::{read_batches, verify};
 pub use crate::lane::snapshot_reader::SnapshotReader;
 pub use crate::log::snapshot::receive::SnapshotReceiver;

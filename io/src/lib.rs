@@ -54,9 +54,11 @@
 compile_error!("kraftlog runs on Linux, macOS, and FreeBSD; on Windows, build it in WSL 2");
 
 #[cfg(unix)]
+#[doc(hidden)]
 pub mod access;
 pub mod atomic;
 #[cfg(unix)]
+#[doc(hidden)]
 pub mod buf;
 #[cfg(all(unix, feature = "testing"))]
 pub mod conformance;
@@ -65,6 +67,7 @@ pub mod disk;
 #[cfg(unix)]
 pub mod error;
 #[cfg(unix)]
+#[doc(hidden)]
 pub mod heap;
 #[cfg(unix)]
 #[doc(hidden)]
@@ -80,7 +83,6 @@ pub mod sim;
 #[cfg(unix)]
 pub mod task;
 
-#[cfg(unix)]
 #[cfg(unix)]
 mod executor;
 #[cfg(unix)]

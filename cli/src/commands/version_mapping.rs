@@ -4,7 +4,7 @@ use crate::base::exit::{Exit, Failure};
 use crate::base::output::Output;
 use clap::Args;
 use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion};
-use kraftlog_core::format::ReleaseVersion;
+use kraftlog_core::internal::ReleaseVersion;
 use serde::Serialize;
 use std::collections::BTreeMap;
 

@@ -1,7 +1,7 @@
 //! One log directory and its `meta.properties`, as `info` and `check-start` show them.
 
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
-use kraftlog_core::node::{DirState, LogDir};
+use kraftlog_core::internal::{DirState, LogDir};
 use serde::Serialize;
 use std::collections::BTreeMap;
 

@@ -3,7 +3,7 @@
 use super::support::{DYNAMIC, ID, Place, Ran, STATIC};
 use kraftlog_core::LogConfig;
 use kraftlog_core::node::NodeConfig;
-use kraftlog_core::settings::Settings;
+use kraftlog_core::settings::{ConfigError, Settings};
 use serde_json::Value;
 use std::path::PathBuf;
 
@@ -108,10 +108,11 @@ fn the_providers_of_other_keys_do_not_stop_a_format() {
     let ran = place.format(&[]);
     assert_eq!((ran.code, ran.err.as_str()), (0, ""));
     let errors = Settings::read(place.path("F")).unwrap().provider_errors();
-    assert_eq!(
-        errors.iter().map(|error| &error.key).collect::<Vec<_>>(),
-        ["config.providers", "ssl.key.password"]
-    );
+    let keys = errors.into_iter().map(|error| match error {
+        ConfigError::Provider { key, .. } => key,
+        other => panic!("{other}"),
+    });
+    assert_eq!(Vec::from_iter(keys), ["config.providers", "ssl.key.password"]);
 }
 
 #[test]

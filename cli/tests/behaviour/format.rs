@@ -286,11 +286,11 @@ fn scram_users_with_special_characters_are_stored_and_never_printed() {
         else {
             panic!("the last record is not a SCRAM user")
         };
-        let stored = kraftlog_core::scram::ScramCredential {
+        let stored = kraftlog_core::internal::ScramCredential {
             name: stored.name.to_owned(),
             mechanism: match stored.mechanism {
-                1 => kraftlog_core::scram::ScramMechanism::Sha256,
-                _ => kraftlog_core::scram::ScramMechanism::Sha512,
+                1 => kraftlog_core::internal::ScramMechanism::Sha256,
+                _ => kraftlog_core::internal::ScramMechanism::Sha512,
             },
             salt: stored.salt.to_vec(),
             stored_key: stored.stored_key.to_vec(),

@@ -116,14 +116,16 @@ impl Bootstrap {
         found.await?.ok_or(BootstrapError::LaneGone)?
     }
 
-    pub(crate) async fn read(disk: &dyn Disk, metadata_dir: &Path) -> Result<Bootstrap, BootstrapError> {
+    #[doc(hidden)]
+    pub async fn read(disk: &dyn Disk, metadata_dir: &Path) -> Result<Bootstrap, BootstrapError> {
         let mut records = Vec::new();
         let found = Found::read(disk, metadata_dir, |record| records.push(record.to_vec())).await?;
         Ok(Bootstrap::of(found, records))
     }
 
     /// Checks the legacy file, and gives each record to `visit`, also if it then fails.
-    pub(crate) async fn visit_legacy(
+    #[doc(hidden)]
+    pub async fn visit_legacy(
         disk: &dyn Disk,
         metadata_dir: &Path,
         visit: impl FnMut(&[u8]),

@@ -20,8 +20,8 @@ pub(crate) mod kafka_split;
 mod replayed;
 mod stream;
 mod summary;
-mod upgrade;
-mod writes;
+pub(crate) mod upgrade;
+pub(crate) mod writes;
 
 pub(crate) use activate::records_of_leader;
 pub(crate) use file::{FILE_BYTES_MAX, zero_checkpoint_has_voters};
@@ -33,5 +33,4 @@ pub use error::{BootstrapError, FileFault};
 pub use find::{Bootstrap, BootstrapSource, BootstrapWarning};
 pub use kafka_split::KafkaLimit;
 pub use replayed::{HistoryError, ReplayedState};
-pub use upgrade::metadata_version_upgrade;
-pub use writes::{BootstrapTooLarge, WRITE_RECORDS_MAX, bootstrap_writes};
+pub use writes::BootstrapTooLarge;

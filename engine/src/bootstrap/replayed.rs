@@ -192,11 +192,8 @@ impl ReplayedState {
     }
 
     /// Applies one record. [`check`](ReplayedState::check) must follow at the end of the step.
-    pub(crate) fn apply_record(
-        &mut self,
-        at: Offset,
-        record: &MetadataRecord<'_>,
-    ) -> Result<(), HistoryError> {
+    #[doc(hidden)]
+    pub fn apply_record(&mut self, at: Offset, record: &MetadataRecord<'_>) -> Result<(), HistoryError> {
         match (record, self.open) {
             (MetadataRecord::BeginTransaction(_), None) => self.open = Some((at, self.committed)),
             (MetadataRecord::BeginTransaction(_), Some((open, _))) => {
@@ -232,7 +229,8 @@ impl ReplayedState {
     }
 
     /// Checks the rules at the end of a step. The records of an open transaction are checked after its end.
-    pub(crate) fn check(&self, at: Offset) -> Result<(), HistoryError> {
+    #[doc(hidden)]
+    pub fn check(&self, at: Offset) -> Result<(), HistoryError> {
         let Levels { version, cluster_id_at } = self.committed;
         match version {
             Some(version) if version.has_cluster_id_record() && cluster_id_at.is_none() => {

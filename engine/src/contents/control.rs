@@ -20,19 +20,19 @@ use kraftlog_codecs::uuid::Uuid;
 
 /// The content of the first batch of an epoch, in this order.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct EpochStart {
+pub(crate) struct EpochStart {
     /// Id of the leader.
-    pub leader: i32,
+    pub(crate) leader: i32,
     /// Ids of the voters of this epoch.
-    pub voters: Vec<i32>,
+    pub(crate) voters: Vec<i32>,
     /// KRaftVersion and Voters records that follow the leader change in the same batch.
-    pub rewrite: Option<(i16, VoterSet)>,
+    pub(crate) rewrite: Option<(i16, VoterSet)>,
 }
 
 impl EpochStart {
     /// The records of the batch. `granting` are the voters that granted their vote, the leader
     /// included.
-    pub fn records<'a>(&'a self, granting: &'a [i32]) -> Vec<ControlRecord<'a>> {
+    pub(crate) fn records<'a>(&'a self, granting: &'a [i32]) -> Vec<ControlRecord<'a>> {
         let mut records = vec![ControlRecord::LeaderChange(LeaderChange {
             leader_id: self.leader,
             voters: LeaderVoters::from_ids(&self.voters),
@@ -51,7 +51,7 @@ impl EpochStart {
 
 /// Voter sets and kraft.version by offset.
 #[derive(Debug, Clone)]
-pub struct ControlHistory {
+pub(crate) struct ControlHistory {
     voters: History<VoterSet>,
     kraft_version: History<i16>,
     static_voters: Option<VoterSet>,
@@ -63,7 +63,7 @@ pub struct ControlHistory {
 impl ControlHistory {
     /// An empty history. `static_voters` are those of `controller.quorum.voters`, which count while
     /// no voter set is in the log.
-    pub fn new(static_voters: Option<VoterSet>) -> ControlHistory {
+    pub(crate) fn new(static_voters: Option<VoterSet>) -> ControlHistory {
         ControlHistory {
             voters: History::new(),
             kraft_version: History::new(),
@@ -78,7 +78,7 @@ impl ControlHistory {
     ///
     /// # Errors
     /// [`ControlFault::UnsupportedKRaftVersion`]; the history is empty then.
-    pub fn load_snapshot(
+    pub(crate) fn load_snapshot(
         &mut self,
         id: SnapshotId,
         kraft_version: Option<i16>,
@@ -97,7 +97,7 @@ impl ControlHistory {
     }
 
     /// Forgets everything. Batches from `next` on follow.
-    pub fn reset(&mut self, next: Offset) {
+    pub(crate) fn reset(&mut self, next: Offset) {
         self.voters.entries.clear();
         self.kraft_version.entries.clear();
         self.complete_from = next;
@@ -111,7 +111,7 @@ impl ControlHistory {
     ///
     /// # Errors
     /// [`ControlFault`]; the history is as it was before.
-    pub fn apply(&mut self, batch: &Batch<'_>) -> Result<bool, ControlFault> {
+    pub(crate) fn apply(&mut self, batch: &Batch<'_>) -> Result<bool, ControlFault> {
         let (base, next) = (Offset(batch.header().base_offset), Offset(batch.header().next_offset()));
         if next <= self.next {
             return Ok(false);
@@ -157,14 +157,14 @@ impl ControlHistory {
     }
 
     /// The log was truncated to `end`: forgets all values from there on.
-    pub fn truncate_to(&mut self, end: Offset) {
+    pub(crate) fn truncate_to(&mut self, end: Offset) {
         self.voters.truncate(end);
         self.kraft_version.truncate(end);
         self.next = self.next.min(end);
     }
 
     /// A snapshot that ends at `end` is durable: forgets all values below it except the newest.
-    pub fn truncate_before(&mut self, end: Offset) {
+    pub(crate) fn truncate_before(&mut self, end: Offset) {
         let last = Offset(end.0 - 1);
         self.complete_from = self.complete_from.max(end);
         self.voters.compact(last);
@@ -176,7 +176,7 @@ impl ControlHistory {
     ///
     /// # Errors
     /// [`ControlFault::NotReadYet`] at or above the log end.
-    pub fn voters_at(&self, offset: Offset) -> Result<Option<&VoterSet>, ControlFault> {
+    pub(crate) fn voters_at(&self, offset: Offset) -> Result<Option<&VoterSet>, ControlFault> {
         self.check_read(offset)?;
         Ok(self.voters.at_or_before(offset))
     }
@@ -190,13 +190,13 @@ impl ControlHistory {
     ///
     /// # Errors
     /// [`ControlFault::NotReadYet`] at or above the log end.
-    pub fn kraft_version_at(&self, offset: Offset) -> Result<i16, ControlFault> {
+    pub(crate) fn kraft_version_at(&self, offset: Offset) -> Result<i16, ControlFault> {
         self.check_read(offset)?;
         Ok(self.kraft_version.at_or_before(offset).copied().unwrap_or(0))
     }
 
     /// The newest voter set with its offset, uncommitted ones included; the static voters have none.
-    pub fn last_voters(&self) -> Option<(Option<Offset>, &VoterSet)> {
+    pub(crate) fn last_voters(&self) -> Option<(Option<Offset>, &VoterSet)> {
         match self.voters.entries.last() {
             Some((offset, voters)) => Some((Some(*offset), voters)),
             None => self.static_voters.as_ref().map(|voters| (None, voters)),
@@ -204,12 +204,12 @@ impl ControlHistory {
     }
 
     /// The newest kraft.version, uncommitted ones included.
-    pub fn last_kraft_version(&self) -> i16 {
+    pub(crate) fn last_kraft_version(&self) -> i16 {
         self.kraft_version.entries.last().map_or(0, |(_, version)| *version)
     }
 
     /// First offset that was not read yet.
-    pub fn next_offset(&self) -> Offset {
+    pub(crate) fn next_offset(&self) -> Offset {
         self.next
     }
 
@@ -221,7 +221,7 @@ impl ControlHistory {
     ///
     /// # Errors
     /// [`ElectionError`]; nothing may be written then.
-    pub fn epoch_start(&self, leader: &Voter) -> Result<EpochStart, ElectionError> {
+    pub(crate) fn epoch_start(&self, leader: &Voter) -> Result<EpochStart, ElectionError> {
         let kraft_version = self.last_kraft_version();
         let no_voter_set = ElectionError::NoVoterSet { kraft_version };
         let (offset, set) = self.last_voters().ok_or(no_voter_set.clone())?;

@@ -41,10 +41,10 @@
 //!
 //! [`format()`] runs on the lane `kraftlog-files`, and the steps of a [`FormatPlan`] on the caller's thread. They lock only directories.
 
-mod checkpoint;
+pub(crate) mod checkpoint;
 mod error;
 mod execute;
-mod levels;
+pub(crate) mod levels;
 pub(crate) mod options;
 mod plan;
 mod request;
@@ -52,10 +52,8 @@ mod voters;
 mod warning;
 
 pub use crate::scram::ScramProblem;
-pub use checkpoint::{CheckpointTimes, zero_checkpoint};
 pub use error::FormatError;
 pub use execute::{FormatEvent, FormatFailure};
-pub use levels::ReleaseVersion;
 pub use plan::{DirKind, FormatPlan, PlannedDir};
 pub use request::{FormatRequest, Layout, QuorumArgument};
 pub use voters::{InitialController, VoterProblem};

@@ -8,9 +8,9 @@ use super::options::Options;
 use super::request::{FormatRequest, Layout, QuorumArgument};
 use super::voters::{InitialController, kafka_order};
 use super::warning::FormatWarning;
-use crate::node::{
-    DirState, DirSurvey, Ensemble, LogDir, LogDirError, LoopbackVoter, NodeConfig, ProcessRole, survey,
-};
+use crate::node::ensemble::{DirState, Ensemble, LogDir};
+use crate::node::loopback::LoopbackVoter;
+use crate::node::{DirSurvey, LogDirError, NodeConfig, ProcessRole, survey};
 use crate::scram::ScramCredential;
 use crate::values::ids::NodeId;
 use kraftlog_codecs::control::{Endpoint, Voter, Voters};
@@ -150,6 +150,7 @@ impl FormatPlan {
     }
 
     /// Returns the SCRAM users, in the order of the bootstrap records.
+    #[doc(hidden)]
     pub fn scram(&self) -> &[ScramCredential] {
         &self.scram
     }

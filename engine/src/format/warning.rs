@@ -1,6 +1,6 @@
 //! Findings that do not stop a format.
 
-use crate::node::LoopbackVoter;
+use crate::node::loopback::LoopbackVoter;
 use crate::values::ids::NodeId;
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::uuid::Uuid;

@@ -21,20 +21,13 @@
 //!
 //! The code runs on the caller's thread, and blocks it with reads and checksums: under tokio, use `spawn_blocking`.
 
-mod indexes;
-mod log_files;
+pub(crate) mod indexes;
+pub(crate) mod log_files;
 mod open_plan;
-mod reader;
+pub(crate) mod reader;
 pub(crate) mod resume;
 mod tail;
-mod visitor;
+pub(crate) mod visitor;
 
-pub use crate::recover::decide::choose_snapshot::SnapshotPlan;
-pub use crate::recover::read::found_dir::FoundSegment;
-pub use crate::recover::read::log_extent::LogExtent;
-pub use indexes::BadIndex;
-pub use log_files::{LogFiles, RecordedState};
 pub use open_plan::{OpenPlan, OpenRefusal, would_open};
-pub use reader::{DAMAGED_PLACES_MAX, ReadOptions, SegmentsRead, read_segments};
 pub use tail::Tail;
-pub use visitor::{DamagedPlace, SegmentVisitor};

@@ -23,14 +23,17 @@ use std::path::Path;
 #[non_exhaustive]
 pub struct OpenPlan {
     /// The files as they are now.
+    #[doc(hidden)]
     pub files: LogFiles,
     /// The valid part of the segments.
+    #[doc(hidden)]
     pub extent: LogExtent,
     /// The base offset of its last batch.
     pub last_batch: Option<Offset>,
     /// What an open removes after it. An observer also removes damage and all later batches.
     pub tail: Option<Tail>,
     /// Where the log starts, and what happens to each snapshot.
+    #[doc(hidden)]
     pub snapshots: SnapshotPlan,
     /// The newest voters in the log or a snapshot, or else the configured ones.
     pub voters: Option<VoterSet>,
@@ -96,6 +99,7 @@ impl OpenPlan {
     }
 
     /// True if the segments and the other snapshots have the state of the snapshot `id`. `fault` says why that one cannot be used.
+    #[doc(hidden)]
     pub fn can_start_without(&self, id: SnapshotId, fault: Option<&SnapshotFault>) -> bool {
         if self.files.segments().is_empty() || self.snapshots.truncate_fully_to.is_some() {
             return false;

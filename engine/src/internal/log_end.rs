@@ -2,7 +2,8 @@
 //!
 //! `recover/decide/decision.rs` applies the same rules for an open.
 
-use crate::inspect::{LogFiles, SegmentsRead};
+use crate::inspect::log_files::LogFiles;
+use crate::inspect::reader::SegmentsRead;
 use crate::recover::decide::choose_snapshot::SnapshotPlan;
 use crate::recover::decide::crash_states::LogEnd;
 use crate::recover::decide::lost_end::{Conclusion, Sign, Signs};

@@ -250,6 +250,7 @@ impl MetadataLog {
     /// [`AppendError::Gap`] or [`AppendError::Overlap`] if `base` is not the log end (after all that is queued),
     /// [`AppendError::EpochGoesDown`] if `epoch` is below the newest one. [`AppendError::EarlierFailed`] as for
     /// [`append_as_leader`](MetadataLog::append_as_leader).
+    #[doc(hidden)]
     pub fn append_at(&self, base: Offset, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, AppendError> {
         let known = self.shared().failures_received.now();
         let mut batch = self.check_leader_batch(batch)?;

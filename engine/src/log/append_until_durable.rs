@@ -21,6 +21,7 @@ impl MetadataLog {
     /// # Cancel safety
     /// Dropping the future may end the log, as the end of the process does.
     #[cfg(feature = "sim")]
+    #[doc(hidden)]
     pub async fn append_and_wait_as_task(
         &self,
         epoch: crate::values::ids::Epoch,

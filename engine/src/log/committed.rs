@@ -21,6 +21,7 @@ impl MetadataLog {
     ///
     /// # Cancel safety
     /// It may be recorded anyway.
+    #[doc(hidden)]
     pub async fn record_committed(&self) -> Result<(), LogError> {
         self.shared().log_queue.push(LogOp::RenewState)?;
         self.flush().await

@@ -17,6 +17,7 @@ impl MetadataLog {
     }
 
     /// The first reported conflict.
+    #[doc(hidden)]
     pub fn conflict(&self) -> Option<&ReplayConflict> {
         self.shared().conflict.get()
     }

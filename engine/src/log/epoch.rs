@@ -138,6 +138,7 @@ impl MetadataLog {
     ///
     /// # Errors
     /// [`ElectionError`]; the log is unchanged.
+    #[doc(hidden)]
     pub fn append_leader_change(
         &self,
         epoch: Epoch,

@@ -268,6 +268,7 @@ impl MetadataLog {
     }
 
     /// The file of a snapshot, for [`read_batches`](crate::snapshot::read_batches) and other readers. Cleaning may remove it.
+    #[doc(hidden)]
     pub fn snapshot_path(&self, id: SnapshotId) -> PathBuf {
         checkpoint_path(&self.shared().part_dir, id)
     }

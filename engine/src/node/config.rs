@@ -117,6 +117,7 @@ impl NodeConfig {
     ///
     /// # Errors
     /// The node id is negative.
+    #[doc(hidden)]
     pub fn of_copy(node_id: NodeId, dir: &Path) -> Result<NodeConfig, ConfigError> {
         check_node_id(node_id.0)?;
         Ok(NodeConfig {
@@ -214,6 +215,7 @@ impl NodeConfig {
     ///
     /// Like Kafka, this compares the paths as text. If two paths lead to the same directory, a format and a start
     /// refuse them.
+    #[doc(hidden)]
     pub fn all_dirs(&self) -> Vec<PathBuf> {
         let mut dirs: Vec<PathBuf> = self.log_dirs.iter().chain([&self.metadata_dir]).cloned().collect();
         // Java sorts the complete strings. `Path` compares one component after the other.
@@ -258,6 +260,7 @@ impl NodeConfig {
     }
 
     /// Returns `unstable.feature.versions.enable`.
+    #[doc(hidden)]
     pub fn unstable_features(&self) -> bool {
         self.unstable_features
     }

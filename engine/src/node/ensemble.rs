@@ -21,8 +21,10 @@ pub(crate) const FORMAT_MARKER: &str = "kraftlog.format";
 pub const JOINING_IDENTITY: &str = "kraftlog.joining";
 /// The journal of its last join.
 pub const JOIN_JOURNAL: &str = "kraftlog.join";
-pub(crate) const JOIN_INTERRUPTED: &str = "a `kraftlog restore --join` has not ended; run the same command again, and do not give this directory another meta.properties";
-pub(crate) const USE_ONE_NAME: &str = "use only one of these names in log.dirs and metadata.log.dir";
+/// What to do after [`LogDirError::JoinInterrupted`].
+pub const JOIN_INTERRUPTED: &str = "a `kraftlog restore --join` has not ended; run the same command again, and do not give this directory another meta.properties";
+/// What to do after [`IdentityError::SameDirectory`].
+pub const USE_ONE_NAME: &str = "use only one of these names in log.dirs and metadata.log.dir";
 
 /// All log directories of a node, sorted by path. The name is that of Kafka's `MetaPropertiesEnsemble`.
 #[derive(Debug, Clone)]
@@ -98,7 +100,6 @@ pub enum DirState {
 
 /// Why a log directory is not usable.
 #[derive(Debug, Clone, thiserror::Error)]
-#[non_exhaustive]
 pub enum LogDirError {
     /// The path is not a directory.
     #[error("{} is not a directory", path.display())]
@@ -147,7 +148,6 @@ impl LogDirError {
 
 /// Why the log directories do not belong to one node. `Display` is Kafka's message, if Kafka has one.
 #[derive(Debug, Clone, thiserror::Error)]
-#[non_exhaustive]
 pub enum IdentityError {
     /// The directory belongs to another cluster.
     #[error(
@@ -399,7 +399,7 @@ impl Ensemble {
     }
 
     /// Returns a random directory id that is not in `used` and that no directory has.
-    pub(crate) fn new_directory_id(&self, used: &[Uuid], random: &mut dyn FnMut() -> u64) -> Uuid {
+    pub fn new_directory_id(&self, used: &[Uuid], random: &mut dyn FnMut() -> u64) -> Uuid {
         loop {
             let id = Uuid::random(&mut *random);
             if !used.contains(&id) && self.with_directory_id(id).next().is_none() {

@@ -21,7 +21,7 @@ pub struct LoopbackVoter {
 
 impl LoopbackVoter {
     /// Finds them on the first controller listener. There are none if all voters and bootstrap servers are on one machine.
-    pub(crate) fn find(config: &NodeConfig, set: &VoterSet) -> Vec<LoopbackVoter> {
+    pub fn find(config: &NodeConfig, set: &VoterSet) -> Vec<LoopbackVoter> {
         let Some(listener) = config.controller_listener_names().first() else { return Vec::new() };
         let all = set.voters.iter().flat_map(|voter| voter.endpoints.iter().map(move |at| (voter.id, at)));
         let (local, remote): (Vec<_>, Vec<_>) = all
@@ -41,7 +41,7 @@ impl LoopbackVoter {
     }
 
     /// True if this is the configured node, and it advertises another host now. Kafka stores that one after its start.
-    pub(crate) fn is_corrected(&self, config: &NodeConfig) -> bool {
+    pub fn is_corrected(&self, config: &NodeConfig) -> bool {
         let advertised = config.controller_listeners().first().and_then(|at| at.host.as_deref());
         self.id == config.node_id() && advertised.is_some_and(|host| !is_local(host))
     }

@@ -7,7 +7,7 @@
 //! A broker or an observer controller need not be formatted (KIP-1262): it starts with empty directories, and
 //! [`Node::learn_cluster_id`] stores the id that its cluster reports. Until then, `meta.properties` has version 2, which no
 //! released Kafka can read. A bootstrap controller must be formatted. So must a new disk beside a formatted one. A program that knows
-//! the cluster id can set [`StartOptions::cluster_id`] instead of learning it. [`StartFindings`] tells what a start would do.
+//! the cluster id can set [`StartOptions::cluster_id`] instead of learning it.
 //!
 //! ```no_run
 //! use kraftlog::node::{ControllerAnswer, LearnedClusterId, Node, NodeConfig};
@@ -49,7 +49,7 @@ pub(crate) mod loopback;
 pub(crate) mod mismatch;
 mod own_endpoints;
 pub(crate) mod partitions;
-mod plan;
+pub(crate) mod plan;
 mod start;
 mod survey;
 pub(crate) mod timers;
@@ -58,17 +58,15 @@ pub(crate) mod unknown_partitions;
 pub use cluster_id::ClusterId;
 pub use config::{NodeConfig, ProcessRole, StaticVoter};
 pub use config_builder::NodeConfigBuilder;
-pub use ensemble::{DirState, Ensemble, IdentityError, JOINING_IDENTITY, LogDir, LogDirError};
+pub use ensemble::{IdentityError, LogDirError};
 pub use error::StartError;
-pub use findings::{StartFindings, StartRole, check_log};
 pub use learned::{ControllerAnswer, LearnedClusterId};
 pub use listeners::Listener;
-pub use loopback::LoopbackVoter;
-pub use plan::{OfflineDir, PlannedFile, StartPlan, StartWarning};
+pub use plan::OfflineDir;
 pub use timers::Timers;
 
 pub(crate) use cluster_id::fault as cluster_id_fault;
-pub(crate) use ensemble::{FORMAT_MARKER, JOIN_INTERRUPTED, USE_ONE_NAME, check_distinct};
+pub(crate) use ensemble::{FORMAT_MARKER, check_distinct};
 pub(crate) use fetch_limits::FetchLimits;
 pub(crate) use identity_files::IdentityFiles;
 pub(crate) use survey::{DirSurvey, survey};

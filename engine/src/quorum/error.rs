@@ -68,7 +68,7 @@ pub enum QuorumError {
     )]
     #[non_exhaustive]
     DuplicateVoter { node: NodeId },
-    #[error("node {node} is not the only voter; use `campaign`, which asks the others")]
+    #[error("node {node} is not the only voter; use `run`, which asks the others")]
     #[non_exhaustive]
     NotAlone { node: NodeId },
     #[error("there is no epoch after {epoch}, so this quorum can elect no leader any more")]

@@ -238,6 +238,7 @@ impl Member {
     ///
     /// # Errors
     /// The answer names a second leader for this epoch or the leader of another quorum, or could not be stored.
+    #[doc(hidden)]
     pub async fn learn<R, T>(&self, answer: &Answer<R, T>) -> Result<(), EngineError> {
         // This is no error, because one wrong address must not keep the other voters from having a leader.
         if let Err(error) = self.admit_sender(answer) {

@@ -27,7 +27,7 @@ mod contact;
 mod election;
 mod endpoints;
 mod error;
-mod follower;
+pub(crate) mod follower;
 mod leader;
 mod member;
 mod messages;
@@ -40,7 +40,6 @@ mod suspicions;
 pub use crate::contents::replicas::Replica;
 pub use builder::MemberBuilder;
 pub use error::QuorumError;
-pub use follower::Follower;
 pub use follower::subscription::{Event, Records, Subscription};
 pub use leader::leadership::Commit;
 #[doc(alias("leader handle"))]

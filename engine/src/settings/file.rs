@@ -44,6 +44,7 @@ pub enum FileFault {
 
 impl FileFault {
     /// Finds the link on the way to `path` whose target does not exist.
+    #[doc(hidden)]
     pub fn dangling_link(path: &Path) -> Option<FileFault> {
         // Without a slash at the end, which would follow the link.
         let path = path.components().as_path();

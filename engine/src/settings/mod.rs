@@ -20,14 +20,12 @@ mod error;
 pub(crate) mod file;
 mod placeholder;
 mod provider_files;
-mod providers;
+pub(crate) mod providers;
 mod remark;
-mod saved_text;
+pub(crate) mod saved_text;
 pub(crate) mod values;
 
 pub use error::{ConfigError, ProviderFault};
-pub use file::{FileFault, UnreadableFile, read_file};
-pub use providers::Unresolved;
+pub use file::FileFault;
 pub use remark::{Location, Mistake, Remark};
-pub use saved_text::{SavedText, read_text};
 pub use values::Settings;

@@ -46,7 +46,8 @@ impl Settings {
     }
 
     /// As [`read`](Settings::read), for the content of the file.
-    pub(crate) fn parse(path: &Path, bytes: &[u8]) -> Result<Settings, ConfigError> {
+    #[doc(hidden)]
+    pub fn parse(path: &Path, bytes: &[u8]) -> Result<Settings, ConfigError> {
         let mut settings =
             Settings { path: Some(path.into()), encoding: ForeignEncoding::of(bytes), ..Settings::default() };
         for found in properties::entries(bytes) {
@@ -69,6 +70,7 @@ impl Settings {
 
     /// Returns the same settings, whose placeholders will be resolved again, for example after a secret was renewed.
     #[must_use]
+    #[doc(hidden)]
     pub fn unresolved(&self) -> Settings {
         let mut settings = self.clone();
         settings.entries.values_mut().for_each(|entry| entry.resolved = OnceLock::new());
@@ -89,6 +91,7 @@ impl Settings {
     ///
     /// # Errors
     /// The error of the first key that has one.
+    #[doc(hidden)]
     pub fn resolve<'k>(&self, keys: impl IntoIterator<Item = &'k str>) -> Result<Properties, ConfigError> {
         keys.into_iter()
             .filter_map(|key| self.get(key).map(|value| Some((key, value?))).transpose())
@@ -102,6 +105,7 @@ impl Settings {
 
     /// Returns true if a provider has given a part of the value of `key`. A message must not show such a value, even an invalid one:
     /// a wrong placeholder can lead to a password.
+    #[doc(hidden)]
     pub fn is_from_provider(&self, key: &str) -> bool {
         self.get(key).is_ok_and(|resolved| resolved != self.written.get(key))
     }
@@ -127,6 +131,7 @@ impl Settings {
     }
 
     /// Returns a remark for each placeholder without a result, in the values that were asked for so far.
+    #[doc(hidden)]
     pub fn placeholders_left(&self) -> Vec<Remark> {
         let asked = self.entries.iter().filter(|(_, entry)| entry.resolved.get().is_some());
         let remarks = asked.flat_map(|(key, _)| self.remarks(key));
@@ -134,12 +139,14 @@ impl Settings {
     }
 
     /// Returns the remark that `key` has two values. No provider is asked.
-    pub(crate) fn doubled(&self, key: &str) -> Option<Remark> {
+    #[doc(hidden)]
+    pub fn doubled(&self, key: &str) -> Option<Remark> {
         let mistake = Mistake::Doubled { earlier_line: self.entries.get(key)?.overridden_line? };
         Some(Remark { location: self.location(key), key: key.to_owned(), mistake })
     }
 
     /// Creates every provider and resolves every value, as Kafka does when it starts, and returns the errors.
+    #[doc(hidden)]
     pub fn provider_errors(&self) -> Vec<ConfigError> {
         let of_values = self.entries.keys().filter_map(|key| self.get(key).err());
         let of_values = of_values.filter(|error| error.provider_key().is_none());

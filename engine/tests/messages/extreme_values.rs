@@ -6,6 +6,7 @@
 use crate::nodes::*;
 use crate::samples::Message;
 use crate::support::{Place, seed};
+use kraftlog::internal::Follower;
 use kraftlog::io::sim::Latency;
 use kraftlog::prelude::*;
 use kraftlog::quorum::{Request, Response};

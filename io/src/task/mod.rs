@@ -21,6 +21,7 @@ mod mailbox;
 mod seat;
 mod unblock;
 
+#[doc(hidden)]
 pub use crate::place::{move_for_write, move_to_helper, move_to_task, yield_task};
 #[doc(alias("writer task", "I/O thread"))]
 pub use local_executor::LocalExecutor;

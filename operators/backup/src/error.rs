@@ -46,7 +46,7 @@ pub enum BackupError {
     #[error("{}{} is no key that begins with AGE-SECRET-KEY-1; name the file that `age-keygen` has written", path.display(), line.map_or(String::new(), |line| format!(", line {line}")))]
     InvalidIdentity { path: PathBuf, line: Option<usize> },
     #[error(transparent)]
-    KeyFile(#[from] kraftlog_core::settings::UnreadableFile),
+    KeyFile(#[from] kraftlog_core::internal::UnreadableFile),
     #[error("{} has no {what}, so there is nothing to back up; name the metadata directory of a node that has run", dir.display())]
     NothingToBackUp { dir: PathBuf, what: &'static str },
     #[error("{} cannot be backed up", dir.display())]

@@ -29,7 +29,7 @@ impl Recipient {
     /// # Errors
     /// The file cannot be read, has no key, or has a line that is none.
     pub fn read_file(path: &Path) -> Result<Vec<Recipient>, BackupError> {
-        let text = kraftlog_core::settings::read_text(path)?;
+        let text = kraftlog_core::internal::read_text(path)?;
         let refused = |line, cause| BackupError::RecipientsFile {
             path: path.to_path_buf(),
             line,
@@ -83,7 +83,7 @@ impl Identities {
         if is_encrypted_file(path) {
             return Err(BackupError::EncryptedIdentity { path: path.to_path_buf() });
         }
-        let text = kraftlog_core::settings::read_text(path)?;
+        let text = kraftlog_core::internal::read_text(path)?;
         let refused = |line| BackupError::InvalidIdentity { path: path.to_path_buf(), line };
 
         let keys = key_lines(&text).map(|(line, number)| {

@@ -6,10 +6,9 @@
 use crate::error::{ControllerFault, ObserveError};
 use crate::protocol::{CopyState, Event, Operation};
 use crate::wire::Replica;
-use kraftlog_core::bare_log::{AppendError, FetchOutcome, Isolation, LogError};
+use kraftlog_core::bare_log::{AppendError, ControlFault, FetchOutcome, Isolation, LogError};
 use kraftlog_core::codecs::batch::{BatchHeader, Batches};
 use kraftlog_core::codecs::uuid::Uuid;
-use kraftlog_core::control::ControlFault;
 use kraftlog_core::image::Image;
 use kraftlog_core::node::Node;
 use kraftlog_core::snapshot::{SnapshotBytes, SnapshotError, SnapshotReceiver};

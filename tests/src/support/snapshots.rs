@@ -2,7 +2,8 @@
 
 use super::wait;
 use crate::support::{Place, voters};
-use kraftlog::snapshot::{Head, SnapshotEncoder, SnapshotError};
+use kraftlog::internal::{Head, SnapshotEncoder};
+use kraftlog::snapshot::SnapshotError;
 use kraftlog::{Epoch, MetadataLog, Offset, SnapshotId};
 
 /// A record that contains a number: a FeatureLevelRecord for the feature "f" with that level.

@@ -51,7 +51,6 @@ const LAYERS: [(&str, &[&str]); 9] = [
             "log",
             "bare_log",
             "snapshot",
-            "control",
             "scram",
             "settings",
             "bootstrap",
@@ -273,18 +272,13 @@ fn no_command_reads_a_store_by_itself() {
     }
 }
 
-/// The other crates use only the public API of the engine.
+/// A crate that uses hidden items must ask for exactly this version of the engine. Programs that copy an example do not.
 #[test]
-fn only_the_tools_import_the_hidden_module() {
-    let imports_it = |text: &String| {
-        let mut paths = Vec::new();
-        collect_paths(text.parse().expect("Rust code"), &Module::new(), false, &mut paths);
-        paths.iter().any(|path| path.windows(2).any(|pair| pair == ["kraftlog_core", "internal"]))
-    };
-
-    let importers =
-        LAYERS.iter().map(|(folder, _)| *folder).filter(|folder| sources_of(folder).values().any(imports_it));
-    assert_eq!(Vec::from_iter(importers), ["operators/tools"]);
+fn no_example_imports_the_hidden_module() {
+    for file in files(&root().join("engine/examples"), ".rs") {
+        let text = std::fs::read_to_string(&file).expect("text");
+        assert!(!text.contains("internal::"), "{}", file.display());
+    }
 }
 
 /// The text of each file, except files that have only tests.

@@ -2,7 +2,7 @@
 //!
 //! The files hold passwords, so no text of this module repeats a line.
 
-use kraftlog_core::settings::{UnreadableFile, read_text};
+use kraftlog_core::internal::{UnreadableFile, read_text};
 use std::ffi::OsString;
 
 /// Largest number of suspect lines that are reported.

@@ -5,7 +5,8 @@
 use crate::base::output::say;
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_core::NodeId;
-use kraftlog_core::node::{DirState, Ensemble, IdentityError, LogDir, LogDirError};
+use kraftlog_core::internal::{DirState, Ensemble, LogDir};
+use kraftlog_core::node::{IdentityError, LogDirError};
 use kraftlog_io::Disk;
 use std::path::Path;
 

@@ -4,7 +4,7 @@ use super::node::Node;
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::{Output, say};
 use crate::views::lists::count;
-use kraftlog_core::settings::SavedText;
+use kraftlog_core::internal::SavedText;
 use kraftlog_io::rt;
 use kraftlog_tools::restore::{ComparedEnds, FitSummary, ShortPartition};
 use std::borrow::Cow;

@@ -3,7 +3,7 @@
 use crate::base::output::say;
 use crate::base::quoting::quote_path;
 use kraftlog_codecs::names::META_PROPERTIES;
-use kraftlog_core::node::JOINING_IDENTITY;
+use kraftlog_core::internal::JOINING_IDENTITY;
 use rustix::fs::{AtFlags, CWD, Dir, Gid, Mode, OFlags, Uid, chownat, openat};
 use rustix::io;
 use std::collections::BTreeMap;

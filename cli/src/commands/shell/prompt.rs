@@ -4,7 +4,7 @@ use super::completion::Completion;
 use super::session::Session;
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::say;
-use kraftlog_core::settings::SavedText;
+use kraftlog_core::internal::SavedText;
 use rustyline::error::ReadlineError;
 use rustyline::history::DefaultHistory;
 use rustyline::{CompletionType, Config, Editor};

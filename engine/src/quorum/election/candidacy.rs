@@ -38,6 +38,7 @@ impl Member {
     ///
     /// # Cancel safety
     /// The node may be in the next epoch, but does not lead it.
+    #[doc(hidden)]
     pub async fn campaign<F, E>(
         &self,
         mut ask: impl FnMut(VoteRequest) -> F,

@@ -31,6 +31,7 @@ pub struct Follower {
 
 impl Member {
     /// A follower for this node. One is enough, also across elections.
+    #[doc(hidden)]
     pub fn follower(&self) -> Follower {
         Follower { member: self.clone(), transfer: None, heard: Arc::default() }
     }

@@ -189,6 +189,7 @@ impl Leadership {
     /// them. It sends them at once after the election, and then every second. It gives their answers to
     /// [`Member::learn`]. There are none after the end of the leadership.
     #[must_use = "send these requests"]
+    #[doc(hidden)]
     pub fn announcements(&self) -> Vec<BeginEpochRequest> {
         let silent = self.term().with_replicas(Replicas::take_silent).unwrap_or_default();
         silent.into_iter().map(|voter| self.announcement(voter)).collect()

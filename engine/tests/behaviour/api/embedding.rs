@@ -8,8 +8,9 @@ use kraftlog::codecs::batch::{Attributes, Batch, CRC_FROM, HEADER_BYTES, LENGTH_
 use kraftlog::codecs::crc::crc32c;
 use kraftlog::codecs::error::DecodeError;
 use kraftlog::format::{FormatPlan, FormatRequest};
+use kraftlog::internal::{Ensemble, StartFindings};
 use kraftlog::io::{BackendChoice, Disk, Rt};
-use kraftlog::node::{Ensemble, Node, StartFindings};
+use kraftlog::node::Node;
 use kraftlog::snapshot::{self};
 use kraftlog::{Bytes, LogConfig, MetadataLog, Offset, SnapshotId};
 use std::io::Write;
@@ -31,7 +32,7 @@ fn futures_without_a_log_are_send(disk: &dyn Disk, rt: &dyn Rt, request: &Format
     drop(send(snapshot::read_batches(disk, path, |_, _| {})));
     drop(send(Ensemble::load(disk, &[], path)));
     drop(send(StartFindings::read(disk, config)));
-    drop(send(kraftlog::node::check_log(disk, config)));
+    drop(send(kraftlog::internal::check_log(disk, config)));
     drop(send(async {
         Node::start(config.clone()).await.unwrap().open_log().await.unwrap();
         let dir = MetadataDir::open(path, BackendChoice::Auto).await.unwrap();
@@ -70,7 +71,7 @@ on_every_backend! {
         let plain = snapshot_file(id, None, 1);
         let batches = kraftlog::codecs::batch::Batches::new(&plain).map(|(_, batch)| batch.unwrap().bytes());
         let [header, data, footer] = batches.collect::<Vec<_>>()[..] else { panic!("three batches") };
-        place.write(&snapshot::checkpoint_path(&place.part(), id), [header, &gzip(data), footer].concat());
+        place.write(&kraftlog::internal::checkpoint_path(&place.part(), id), [header, &gzip(data), footer].concat());
         place.put_segment(1, &[gzip(&voters_batch(1, 1, 7)), gzip(&batch(3, 1, 2))].concat());
         // The second open has a state file.
         for _ in 0..2 {

@@ -6,7 +6,7 @@
 use super::history::{History, Serial, TIME_MS, data_batch, numbered_record};
 use crate::support::records;
 use fastrand::Rng;
-use kraftlog::snapshot::{Head, SnapshotEncoder};
+use kraftlog::internal::{Head, SnapshotEncoder};
 use kraftlog::{Bytes, Epoch, EpochEnd, FetchAnswer, Leader, NodeId, Offset, SnapshotId, Voter, VoterSet};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::control::{ControlRecord, KRaftVersion};

@@ -3,10 +3,10 @@
 use crate::support::records::{abort, begin, cluster_id, end, value, version};
 use crate::support::{Place, broker_config, lead};
 use kraftlog::image::{Conflict, Image, WriteError};
+use kraftlog::internal::checkpoint_path;
 use kraftlog::loader::{LoadError, Loader};
 use kraftlog::node::{Node, StartError, StartOptions};
 use kraftlog::snapshot::SnapshotError::InsideTransaction;
-use kraftlog::snapshot::checkpoint_path;
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::metadata::{RemoveTopicRecord, TopicRecord};

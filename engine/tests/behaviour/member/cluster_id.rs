@@ -8,7 +8,7 @@ use futures_util::future::join;
 use kraftlog::bootstrap::ReplayedState;
 use kraftlog::codecs::features::{METADATA_VERSION, MetadataVersion};
 use kraftlog::codecs::metadata::*;
-use kraftlog::format::{CheckpointTimes, zero_checkpoint};
+use kraftlog::internal::{CheckpointTimes, zero_checkpoint};
 use kraftlog::io::sim::Latency;
 use kraftlog::loader::Loader;
 use kraftlog::node::{ControllerAnswer, LearnedClusterId, Node, StartError, StartOptions};

@@ -2,6 +2,7 @@
 
 use super::nodes::*;
 use futures_util::FutureExt;
+use kraftlog::internal::Follower;
 use kraftlog::prelude::*;
 use kraftlog::quorum::{Answer, FetchRequest, QuorumError, Refusal, Wanted};
 use kraftlog::{EpochEnd, FetchAnswer, SnapshotId};

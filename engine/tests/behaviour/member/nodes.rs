@@ -7,6 +7,7 @@ use futures_util::future::{Either, join, select, select_all};
 use kraftlog::codecs::metadata::TopicRecord;
 use kraftlog::codecs::uuid::Uuid;
 use kraftlog::format::{FormatPlan, InitialController, QuorumArgument};
+use kraftlog::internal::Follower;
 use kraftlog::prelude::*;
 use kraftlog::quorum::{
     Answer, Cluster, Commit, FetchReply, FetchRequest, MemberBuilder, QuorumError, VoteRequest,

@@ -5,8 +5,8 @@ use crate::support::records::{abort, begin, value};
 use crate::support::{NO_OP, Place, run_on_sim};
 use kraftlog::bootstrap::BootstrapError;
 use kraftlog::codecs::metadata::RegisterBrokerRecord;
+use kraftlog::internal::{Head, SnapshotEncoder};
 use kraftlog::prelude::*;
-use kraftlog::snapshot::{Head, SnapshotEncoder};
 
 /// In version 0, as Kafka 3.2 writes it.
 fn registration() -> Vec<u8> {

@@ -3,10 +3,8 @@
 use crate::support::records::{abort, begin, cluster_id, end, version};
 use crate::support::{Place, lead};
 use kraftlog::bare_log::Replayed;
-use kraftlog::bootstrap::{
-    BootstrapError, ClusterIdFault, FileFault, HistoryError, ReplayedState, metadata_version_upgrade,
-};
-use kraftlog::format::{CheckpointTimes, zero_checkpoint};
+use kraftlog::bootstrap::{BootstrapError, ClusterIdFault, FileFault, HistoryError, ReplayedState};
+use kraftlog::internal::{CheckpointTimes, metadata_version_upgrade, zero_checkpoint};
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, SnapshotId};
 use kraftlog_codecs::features::MetadataVersion;
 

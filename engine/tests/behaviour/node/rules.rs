@@ -2,7 +2,8 @@
 
 use crate::support::{Place, chain, fixtures, start_node};
 use kraftlog::bare_log::{OpenError, Role};
-use kraftlog::node::{Node, NodeConfig, StartError, StartFindings, StartOptions, StartRole, StartWarning};
+use kraftlog::internal::{StartFindings, StartRole, StartWarning};
+use kraftlog::node::{Node, NodeConfig, StartError, StartOptions};
 use kraftlog::{LogConfig, Voter, VoterSet};
 use kraftlog_codecs::properties::Properties;
 use std::path::{Path, PathBuf};

@@ -6,9 +6,10 @@ use crate::support::sim_node::{DIR, in_lane, node_1, part, state, try_open};
 use crate::support::{batch, chain, each_seed, seeds, voters};
 use fastrand::Rng;
 use kraftlog::bare_log::Role;
-use kraftlog::inspect::{
-    DAMAGED_PLACES_MAX, DamagedPlace, FoundSegment, LogFiles, OpenPlan, OpenRefusal, ReadOptions,
-    SegmentVisitor, SegmentsRead, read_segments, would_open,
+use kraftlog::inspect::{OpenPlan, OpenRefusal, would_open};
+use kraftlog::internal::{
+    DAMAGED_PLACES_MAX, DamagedPlace, FoundSegment, LogFiles, ReadOptions, SegmentVisitor, SegmentsRead,
+    read_segments,
 };
 use kraftlog::{LogConfig, NodeId, Offset};
 use kraftlog_codecs::batch::{Batch, CRC_FROM};

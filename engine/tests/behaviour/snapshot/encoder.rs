@@ -2,7 +2,8 @@
 
 use crate::support::fixtures;
 use kraftlog::Epoch;
-use kraftlog::snapshot::{Head, SnapshotEncoder, read_batches};
+use kraftlog::internal::{Head, SnapshotEncoder};
+use kraftlog::snapshot::read_batches;
 use kraftlog_io::PortableDisk;
 use kraftlog_io::rt::block_on;
 

@@ -6,7 +6,8 @@ use crate::support::{append_from_leader, batch, chain};
 use kraftlog::bare_log::Isolation;
 use kraftlog::codecs::batch::{BatchHeader, CRC_FROM, HEADER_BYTES};
 use kraftlog::codecs::crc;
-use kraftlog::snapshot::{Head, SnapshotEncoder, SnapshotError, SnapshotFault};
+use kraftlog::internal::{Head, SnapshotEncoder};
+use kraftlog::snapshot::{SnapshotError, SnapshotFault};
 use kraftlog::{Epoch, ErrorKind, LogConfig, Offset};
 
 /// A snapshot with one batch of these records between header and footer, and where the batch begins.

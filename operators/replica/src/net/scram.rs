@@ -4,7 +4,7 @@
 
 use crate::error::ControllerFault;
 use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
-use kraftlog_core::scram::{ITERATIONS_MAX, ITERATIONS_MIN, ScramMechanism};
+use kraftlog_core::internal::{ITERATIONS_MAX, ITERATIONS_MIN, ScramMechanism};
 use openssl::rand::rand_bytes;
 use std::sync::Arc;
 

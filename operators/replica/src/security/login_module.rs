@@ -3,7 +3,7 @@
 use super::jaas::{self, Options};
 use super::java::JavaProperties;
 use super::keys::{Keys, SettingError};
-use kraftlog_core::settings::{SavedText, read_file};
+use kraftlog_core::internal::{SavedText, read_file};
 use std::path::Path;
 
 const JAAS: &str = "sasl.jaas.config";

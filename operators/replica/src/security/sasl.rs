@@ -4,8 +4,7 @@ use super::java::{JavaProperties, file_of_url};
 use super::keys::{Keys, SettingError};
 use super::login_module::LoginModules;
 use super::plugins;
-use kraftlog_core::scram::ScramMechanism;
-use kraftlog_core::settings::read_text;
+use kraftlog_core::internal::{ScramMechanism, read_text};
 
 const PLAIN: &str = "PLAIN";
 const BEARER: &str = "OAUTHBEARER";

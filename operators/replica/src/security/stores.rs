@@ -4,7 +4,7 @@ use super::java::JavaProperties;
 use super::keys::{Keys, SettingError};
 use super::plugins::{STORE_TYPES, is_among};
 use super::store::{self, Budget, Identity, Store, StoreError, pem};
-use kraftlog_core::settings::read_file;
+use kraftlog_core::internal::read_file;
 use openssl::x509::X509;
 use std::fmt::Display;
 use std::path::Path;

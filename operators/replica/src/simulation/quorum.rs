@@ -6,7 +6,8 @@ use kraftlog_core::codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_core::codecs::control::{ControlRecord, KRaftVersion};
 use kraftlog_core::codecs::metadata::{FeatureLevelRecord, MetadataRecord, TopicRecord};
 use kraftlog_core::codecs::uuid::Uuid;
-use kraftlog_core::snapshot::{Head, SnapshotBytes, SnapshotEncoder};
+use kraftlog_core::internal::{Head, SnapshotEncoder};
+use kraftlog_core::snapshot::SnapshotBytes;
 use kraftlog_core::{
     Endpoint, Epoch, EpochEnd, FetchAnswer, Leader, NodeId, Offset, SnapshotId, Voter, VoterSet,
 };

@@ -7,9 +7,7 @@ use crate::offline::{Kind, NodeReport};
 use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion, replaces_metadata_version};
 use kraftlog_codecs::names;
 use kraftlog_core::bootstrap::{Bootstrap, BootstrapError, FileFault};
-use kraftlog_core::internal::{
-    check_kafka_limits, read_bootstrap, records_of_leader, visit_legacy_bootstrap,
-};
+use kraftlog_core::internal::{check_kafka_limits, records_of_leader};
 use kraftlog_core::node::{NodeConfig, ProcessRole};
 use kraftlog_io::Disk;
 
@@ -41,7 +39,7 @@ pub(super) async fn check(
         && !content.is_of_other_distribution()
         && old_cluster.is_none();
     if config.has_role(ProcessRole::Controller) && is_new {
-        match read_bootstrap(disk, dir).await {
+        match Bootstrap::read(disk, dir).await {
             Ok(bootstrap) => findings.extend(first_leader(config, content, &bootstrap)),
             Err(error) => {
                 return findings
@@ -50,7 +48,7 @@ pub(super) async fn check(
         }
     }
     // Every Kafka node reads the legacy file at every start, but without its CRCs.
-    if let Err(error) = visit_legacy_bootstrap(disk, dir, |_| {}).await {
+    if let Err(error) = Bootstrap::visit_legacy(disk, dir, |_| {}).await {
         let is_certain = matches!(error, BootstrapError::Invalid { fault: FileFault::NoMetadataVersion, .. });
         let effect = if is_certain { Effect::Stops } else { Effect::Unsafe };
         findings.push(Finding::kafka(effect, Cause::BootstrapInvalid { error, is_needed: false }));

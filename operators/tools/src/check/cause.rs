@@ -6,7 +6,8 @@ use kraftlog_codecs::epochs::EpochsError;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::bare_log::OpenError;
 use kraftlog_core::bootstrap::{BootstrapError, KafkaLimit};
-use kraftlog_core::node::{LogDirError, NodeConfig, StartError, StartWarning};
+use kraftlog_core::internal::StartWarning;
+use kraftlog_core::node::{LogDirError, NodeConfig, StartError};
 use kraftlog_core::settings::{ConfigError, Location};
 use kraftlog_core::snapshot::SnapshotFault;
 use kraftlog_core::{Epoch, ErrorKind, Offset};
@@ -118,7 +119,7 @@ pub enum Cause {
     PartitionsMissing { first: String, count: usize },
 
     #[error("{0}")]
-    LoopbackVoter(kraftlog_core::node::LoopbackVoter),
+    LoopbackVoter(kraftlog_core::internal::LoopbackVoter),
     #[error("{0}; find out which value is right, and put a # before the other line")]
     DoubledIdentity(kraftlog_core::settings::Remark),
     /// Damage for which there is no other cause. The name is that of its kind.

@@ -3,10 +3,11 @@
 use super::cause::Cause;
 use super::finding::{Effect, Finding};
 use kraftlog_codecs::meta_properties::MetaVersion;
-use kraftlog_core::internal::{META_PROPERTIES_BYTES_MAX, cluster_id_fault, doubled_values};
-use kraftlog_core::node::{
-    Ensemble, NodeConfig, OfflineDir, PlannedFile, ProcessRole, StartError, StartPlan,
+use kraftlog_core::internal::{
+    Ensemble, META_PROPERTIES_BYTES_MAX, PlannedFile, StartPlan, cluster_id_fault,
 };
+use kraftlog_core::node::{NodeConfig, OfflineDir, ProcessRole, StartError};
+use kraftlog_core::settings::Settings;
 use kraftlog_io::Disk;
 use kraftlog_io::disk::read_file;
 
@@ -24,7 +25,8 @@ pub(super) async fn doubled_keys(disk: &dyn Disk, ensemble: &Ensemble) -> Vec<Fi
     for path in Vec::from_iter(ensemble.formatted().map(|(dir, _)| dir.meta_path())) {
         if let Ok(Some(bytes)) = read_file(disk, &path, META_PROPERTIES_BYTES_MAX).await {
             let keys = ["version", "cluster.id", "node.id", "broker.id", "directory.id"];
-            remarks.extend(doubled_values(&path, &bytes, &keys));
+            let file = Settings::parse(&path, &bytes).unwrap_or_default();
+            remarks.extend(keys.iter().filter_map(|key| file.doubled(key)));
         }
     }
     remarks.into_iter().map(|remark| Finding::both(Effect::Warning, Cause::DoubledIdentity(remark))).collect()

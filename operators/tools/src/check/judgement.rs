@@ -11,7 +11,7 @@ use crate::offline::{Directory, Kind, NodeReport};
 use kraftlog_core::SnapshotId;
 use kraftlog_core::bare_log::Role;
 use kraftlog_core::inspect::OpenPlan;
-use kraftlog_core::snapshot::checkpoint_path;
+use kraftlog_core::internal::checkpoint_path;
 use kraftlog_io::{Disk, IoError};
 
 pub(super) struct Judged<'a> {

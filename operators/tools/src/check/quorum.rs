@@ -7,8 +7,8 @@ use crate::offline::NodeReport;
 use crate::offline::judge::no_log::asks_only_itself;
 use kraftlog_codecs::names;
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_core::internal::{is_loopback_corrected, loopback_voters};
-use kraftlog_core::node::{Ensemble, NodeConfig, ProcessRole};
+use kraftlog_core::internal::{Ensemble, LoopbackVoter};
+use kraftlog_core::node::{NodeConfig, ProcessRole};
 use kraftlog_core::{Offset, Voter, VoterSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -41,8 +41,7 @@ pub(super) fn check(
     }
     // Each node has its own list of static voters, which may name the node itself as localhost.
     if set.voters.iter().any(|voter| voter.directory_id != Uuid::ZERO) {
-        let found =
-            loopback_voters(config, set).into_iter().filter(|voter| !is_loopback_corrected(voter, config));
+        let found = LoopbackVoter::find(config, set).into_iter().filter(|voter| !voter.is_corrected(config));
         findings.extend(found.map(|voter| Finding::both(Effect::Warning, Cause::LoopbackVoter(voter))));
     }
     let Some(own) = set.voters.iter().find(|voter| voter.id == config.node_id().0) else { return false };
@@ -79,8 +78,8 @@ fn other_address(config: &NodeConfig, set: &VoterSet, own: &Voter) -> Option<Cau
     let stored = config.controller_endpoint(&own.endpoints)?;
 
     // The operator has followed the advice for a loopback address.
-    let loopback = loopback_voters(config, set);
-    let is_corrected = matches!(&loopback[..], [voter] if is_loopback_corrected(voter, config));
+    let loopback = LoopbackVoter::find(config, set);
+    let is_corrected = matches!(&loopback[..], [voter] if voter.is_corrected(config));
     let has_host = listener.host.as_ref().is_none_or(|host| is_same_host(host, &stored.host));
     if (has_host || is_corrected) && listener.port == i32::from(stored.port) {
         return None;

@@ -7,8 +7,8 @@ use crate::offline::NodeReport;
 use crate::offline::fit_file::empty_partitions;
 use crate::offline::judge::partitions::{partition_findings, unknown_partitions};
 use crate::offline::missing_replicas::{BrokerDisks, MissingReplica, has_other_brokers};
-use kraftlog_core::internal::{Eligibility, Standing, Trace};
-use kraftlog_core::node::{Ensemble, NodeConfig, OfflineDir, ProcessRole};
+use kraftlog_core::internal::{Eligibility, Ensemble, Standing, Trace};
+use kraftlog_core::node::{NodeConfig, OfflineDir, ProcessRole};
 use kraftlog_io::{Disk, IoError};
 
 /// What it means for a start that a replica is missing.

@@ -4,9 +4,8 @@ use super::cause::Cause;
 use super::finding::{Effect, Finding};
 use kraftlog_core::SnapshotId;
 use kraftlog_core::bare_log::OpenError;
-use kraftlog_core::inspect::SnapshotPlan;
-use kraftlog_core::internal::plan_if_snapshot_unusable;
-use kraftlog_core::snapshot::{SnapshotFault, checkpoint_path};
+use kraftlog_core::internal::{SnapshotPlan, checkpoint_path, plan_if_snapshot_unusable};
+use kraftlog_core::snapshot::SnapshotFault;
 use kraftlog_io::Disk;
 use std::path::Path;
 

@@ -3,7 +3,8 @@
 use super::finding::{Effect, Finding, NotChecked, Server};
 use super::{access, bootstrap, identity, judgement, log, quorum, replicas, run_settings, settings, topics};
 use crate::offline::{Directory, Progress, Target, VerifyOptions};
-use kraftlog_core::node::{NodeConfig, OfflineDir, ProcessRole, StartFindings, StartPlan};
+use kraftlog_core::internal::{StartFindings, StartPlan};
+use kraftlog_core::node::{NodeConfig, OfflineDir, ProcessRole};
 use kraftlog_io::{Disk, IoError, Rt};
 
 /// What a start would find and do.

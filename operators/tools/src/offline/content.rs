@@ -8,7 +8,6 @@ use kraftlog_codecs::features::replaces_metadata_version;
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_core::Offset;
 use kraftlog_core::bootstrap::{HistoryError, ReplayedState};
-use kraftlog_core::internal::{check_replayed, replay_record};
 use kraftlog_image::{Conflict, Image, PackedBatch, ReplayError, Replayer, SnapshotLoader};
 use std::collections::BTreeMap;
 
@@ -128,7 +127,7 @@ impl Content {
         if needs_version && self.image().metadata_version().is_none() {
             return Err(RecordFault::NoMetadataVersion);
         }
-        check_replayed(&self.state, end).map_err(|error| self.explained(error.into()))
+        self.state.check(end).map_err(|error| self.explained(error.into()))
     }
 
     /// Records that the snapshot contains are ignored.
@@ -138,7 +137,7 @@ impl Content {
 
     fn apply_log_batch(&mut self, batch: &Batch<'_>) -> Result<(), RecordFault> {
         self.add_history(batch)?;
-        check_replayed(&self.state, Offset(batch.header().base_offset))?;
+        self.state.check(Offset(batch.header().base_offset))?;
         self.replayer.apply_batch(batch).map_err(conflict)
     }
 
@@ -201,7 +200,7 @@ impl Content {
             }
             _ => {}
         }
-        Ok(replay_record(&mut self.state, at, record)?)
+        Ok(self.state.apply_record(at, record)?)
     }
 }
 

@@ -1,8 +1,7 @@
 //! Which bytes of a log are sound and which are not. Comparisons and repairs use only the sound ones.
 
 use kraftlog_codecs::epochs::EpochEntry;
-use kraftlog_core::inspect::FoundSegment;
-use kraftlog_core::internal::epoch_at;
+use kraftlog_core::internal::{FoundSegment, epoch_at};
 use kraftlog_core::{Epoch, Offset, SnapshotId};
 use std::ops::Range;
 use std::path::PathBuf;

@@ -12,7 +12,7 @@ use bytes::BytesMut;
 use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batch, BatchHeader, HEADER_BYTES};
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::names::Name;
-use kraftlog_core::inspect::{FoundSegment, LogFiles};
+use kraftlog_core::internal::{FoundSegment, LogFiles};
 use kraftlog_core::{Epoch, Offset, SnapshotId};
 use kraftlog_io::disk::list_through_links;
 use kraftlog_io::{Disk, EntryKind, IoError, OpenHow, disk};

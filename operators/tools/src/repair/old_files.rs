@@ -6,7 +6,7 @@ use crate::offline::progress::OnProgress;
 use crate::offline::walk::Walk;
 use crate::offline::{Kind, NodeReport};
 use kraftlog_codecs::names;
-use kraftlog_core::snapshot::checkpoint_path;
+use kraftlog_core::internal::checkpoint_path;
 use kraftlog_core::{Offset, SnapshotId};
 use kraftlog_io::IoError;
 use std::path::{Path, PathBuf};

@@ -15,8 +15,7 @@ use crate::offline::{
 use kraftlog_codecs::meta_properties::MetaProperties;
 use kraftlog_codecs::names;
 use kraftlog_codecs::quorum::QuorumState;
-use kraftlog_core::bare_log::OpenError;
-use kraftlog_core::control::ControlFault;
+use kraftlog_core::bare_log::{ControlFault, OpenError};
 use kraftlog_core::internal::intact_batch;
 use kraftlog_core::node::NodeConfig;
 use kraftlog_core::{Endpoint, Epoch, NodeId, Offset, VoterSet};

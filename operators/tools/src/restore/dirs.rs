@@ -1,8 +1,7 @@
 //! The directories that a restore uses, and what they say about one that was interrupted.
 
 use kraftlog_codecs::names;
-use kraftlog_core::internal::{RESTORE_MARKS, RESTORE_STAGE_DIR};
-use kraftlog_core::node::JOINING_IDENTITY;
+use kraftlog_core::internal::{JOINING_IDENTITY, RESTORE_MARKS, RESTORE_STAGE_DIR};
 use kraftlog_io::{Disk, IoError};
 use std::path::{Path, PathBuf};
 

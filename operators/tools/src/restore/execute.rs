@@ -34,8 +34,9 @@ use kraftlog_codecs::metadata::{AbortTransactionRecord, MetadataRecord, Producer
 use kraftlog_codecs::names;
 use kraftlog_codecs::quorum::{QuorumState, VersionData};
 use kraftlog_core::bare_log::MetadataDir;
-use kraftlog_core::bootstrap::WRITE_RECORDS_MAX;
-use kraftlog_core::internal::{RECORDS_MODE, SNAPSHOT_MODE, now_ms, protect_records, write_meta_properties};
+use kraftlog_core::internal::{
+    RECORDS_MODE, SNAPSHOT_MODE, WRITE_RECORDS_MAX, now_ms, protect_records, write_meta_properties,
+};
 use kraftlog_core::{MetadataLog, Offset, SnapshotId, VoterSet};
 use kraftlog_io::atomic::{create_dir_all_durably, remove_durably};
 use kraftlog_io::disk::remove_tree;

@@ -7,7 +7,6 @@ use kraftlog_codecs::metadata::{
 };
 use kraftlog_codecs::quorum::{QuorumState, VersionData};
 use kraftlog_core::bootstrap::ReplayedState;
-use kraftlog_core::internal::replay_record;
 use kraftlog_core::{Endpoint, NodeId, Offset, VoterSet};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -85,7 +84,7 @@ impl Facts {
         let offset = place.map(|(offset, _)| offset);
         self.newest_ms = self.newest_ms.max(place.map(|(_, batch)| batch.header().max_timestamp));
         // A record that contradicts earlier ones changes nothing, and the copy may still be the best one.
-        let _ = replay_record(&mut self.state, offset.unwrap_or_default(), &record);
+        let _ = self.state.apply_record(offset.unwrap_or_default(), &record);
         let api_key = record.api_key();
         let is_without_effect = matches!(api_key, AbortTransactionRecord::API_KEY | NoOpRecord::API_KEY);
         let own = |id: i32| self.node_id == Some(NodeId(id));

@@ -22,7 +22,7 @@ use crate::offline::fit_file::FIT;
 use crate::plan_id::PlanId;
 use kraftlog_codecs::names::METADATA_PARTITION_DIR;
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_core::snapshot::Head;
+use kraftlog_core::internal::Head;
 use kraftlog_core::{Epoch, NodeId, SnapshotId, VoterSet};
 use kraftlog_image::Image;
 use kraftlog_io::access::FILE_MODE;

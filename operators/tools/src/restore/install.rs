@@ -20,9 +20,9 @@ use super::transfer::move_files;
 use kraftlog_codecs::meta_properties::MetaProperties;
 use kraftlog_codecs::names;
 use kraftlog_core::internal::{
-    META_PROPERTIES_BYTES_MAX, RESTORE_MARKS, new_directory_id, write_meta_properties,
+    DirState, Ensemble, META_PROPERTIES_BYTES_MAX, RESTORE_MARKS, write_meta_properties,
 };
-use kraftlog_core::node::{DirState, Ensemble, NodeConfig};
+use kraftlog_core::node::NodeConfig;
 use kraftlog_io::atomic::{create_dir_all_durably, publish};
 use kraftlog_io::disk::{read_file, remove_tree};
 use kraftlog_io::{Disk, IoError, Rt};
@@ -156,6 +156,6 @@ pub(super) async fn identify(
     mut props: MetaProperties,
 ) -> Result<(), IoError> {
     create_dir_all_durably(disk, dir).await?;
-    props.directory_id = Some(new_directory_id(ensemble, props.directory_id.as_slice(), rt));
+    props.directory_id = Some(ensemble.new_directory_id(props.directory_id.as_slice(), &mut || rt.random()));
     write_meta_properties(disk, rt, dir, &props).await
 }

@@ -9,8 +9,8 @@ use crate::offline::judge::partitions::{partition_findings, unknown_partitions};
 use crate::offline::missing_replicas::{BrokerDisks, has_other_brokers};
 use crate::offline::{Finding, Kind, Point, Remedy, StateError, state_at};
 use kraftlog_core::Offset;
-use kraftlog_core::internal::{Eligibility, Lack, Standing};
-use kraftlog_core::node::{Ensemble, NodeConfig, ProcessRole};
+use kraftlog_core::internal::{Eligibility, Ensemble, Lack, Standing};
+use kraftlog_core::node::{NodeConfig, ProcessRole};
 use kraftlog_image::Image;
 use kraftlog_io::Disk;
 

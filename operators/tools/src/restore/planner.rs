@@ -17,8 +17,8 @@ use crate::offline::progress::OnProgress;
 use crate::offline::{Finding, Place, Remedy, Target};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_core::internal::misplaced_log;
-use kraftlog_core::node::{Ensemble, ProcessRole};
+use kraftlog_core::internal::{Ensemble, misplaced_log};
+use kraftlog_core::node::ProcessRole;
 use kraftlog_core::{Endpoint, Epoch, NodeId, Voter};
 use kraftlog_io::{DirLock, Disk};
 

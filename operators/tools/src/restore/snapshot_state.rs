@@ -14,8 +14,9 @@ use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::names;
 use kraftlog_core::format::{FormatRequest, QuorumArgument};
-use kraftlog_core::internal::{RECORDS_MODE, SNAPSHOT_MODE, first_records, records_of_leader};
-use kraftlog_core::snapshot::{Head, SnapshotEncoder};
+use kraftlog_core::internal::{
+    Head, RECORDS_MODE, SNAPSHOT_MODE, SnapshotEncoder, first_records, records_of_leader,
+};
 use kraftlog_core::{Endpoint, Epoch, NodeId, Offset, SnapshotId};
 use kraftlog_image::{Image, Listener, Replayer};
 use kraftlog_io::{Disk, OpenHow};

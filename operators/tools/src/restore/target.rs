@@ -5,8 +5,8 @@ use super::error::RestoreError;
 use super::install;
 use kraftlog_codecs::meta_properties::MetaProperties;
 use kraftlog_codecs::names;
-use kraftlog_core::internal::RESTORE_STAGE_DIR;
-use kraftlog_core::node::{DirState, Ensemble, NodeConfig};
+use kraftlog_core::internal::{DirState, Ensemble, RESTORE_STAGE_DIR};
+use kraftlog_core::node::NodeConfig;
 use kraftlog_io::{Disk, EntryKind};
 use std::path::Path;
 

@@ -27,7 +27,7 @@ impl Hold {
     /// Keeps the records since the last backup of an earlier run, or all.
     pub(super) fn read(copy: &Path, stores: usize) -> Hold {
         let path = copy.join(WORK_DIR).join(END_FILE);
-        let text = kraftlog_core::settings::read_text(&path).unwrap_or_default();
+        let text = kraftlog_core::internal::read_text(&path).unwrap_or_default();
         let end = Offset(text.trim().parse().unwrap_or(0));
 
         let of_log = RetentionHold::new(HELD_BYTES_MAX);

@@ -57,7 +57,7 @@ impl Situation<'_> {
     fn replace_voters(&self, line: &str, show: String) -> Step {
         let path = &self.config_path;
         // A pipe cannot be read again.
-        let content = path.is_file().then(|| kraftlog_core::settings::read_file(path).ok()).flatten();
+        let content = path.is_file().then(|| kraftlog_core::internal::read_file(path).ok()).flatten();
 
         let keep = copy_beside(&quote_path(path));
         let (how, commands) = if content.as_deref().is_some_and(is_fit_for_sed) {

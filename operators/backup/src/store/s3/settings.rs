@@ -10,7 +10,7 @@ use super::variables::Variables;
 use crate::error::BackupError;
 use crate::store::location::Location;
 use crate::store::options::StoreOptions;
-use kraftlog_core::settings::SavedText;
+use kraftlog_core::internal::SavedText;
 use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey};
 use object_store::{BackoffConfig, Certificate, ClientOptions, RetryConfig};
 use reqwest::Url;
@@ -158,7 +158,7 @@ fn client_options(variables: &Variables) -> Result<ClientOptions, String> {
     let options = ClientOptions::new().with_timeout_disabled().with_read_timeout(SILENCE_MAX);
     let Some(path) = variables.get("AWS_CA_BUNDLE") else { return Ok(options) };
 
-    let pem = kraftlog_core::settings::read_file(path.as_ref())
+    let pem = kraftlog_core::internal::read_file(path.as_ref())
         .map_err(|error| format!("AWS_CA_BUNDLE: {error}"))?;
     let certificates = Certificate::from_pem_bundle(SavedText::decode(&pem).text.as_bytes())
         .ok()

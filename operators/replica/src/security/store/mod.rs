@@ -14,7 +14,7 @@ mod pbe;
 pub(super) mod pem;
 mod pkcs12;
 
-use kraftlog_core::settings::SavedText;
+use kraftlog_core::internal::SavedText;
 
 pub(super) use entries::{Identity, Store};
 pub(super) use error::StoreError;

@@ -7,8 +7,7 @@ use crate::offline::request::Job;
 use crate::offline::unknown::Unknown;
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::names;
-use kraftlog_core::bootstrap::FileFault;
-use kraftlog_core::internal::{bootstrap_fault, visit_legacy_bootstrap};
+use kraftlog_core::bootstrap::{Bootstrap, BootstrapError, FileFault};
 use kraftlog_io::IoError;
 
 const ONLY_FOR_NEW_CLUSTER: &str =
@@ -23,11 +22,16 @@ pub(super) async fn check(
     let path = job.place.home.join(names::BOOTSTRAP_CHECKPOINT);
 
     let mut unknowns: Vec<Unknown> = Vec::new();
-    let read = visit_legacy_bootstrap(job.disk, &job.place.home, |value| {
+    let read = Bootstrap::visit_legacy(job.disk, &job.place.home, |value| {
         let unknown = Unknown::of_value(value);
         unknowns.extend(unknown.filter(|new| unknowns.iter().all(|known| known.kind() != new.kind())));
     });
-    let fault = read.await.err().map(bootstrap_fault).transpose()?;
+    let fault = match read.await {
+        Ok(()) => None,
+        Err(BootstrapError::Invalid { fault, .. }) => Some(fault),
+        Err(BootstrapError::Io(error)) => return Err(error),
+        Err(other) => unreachable!("the file is only read, without a lane: {other}"),
+    };
 
     if let Some(fault) = fault.filter(|fault| !unknowns.iter().any(|unknown| explains(unknown, *fault))) {
         let finding = Finding::new(Kind::BootstrapInvalid, path, "the bootstrap records", fault);

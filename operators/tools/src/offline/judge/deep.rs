@@ -19,7 +19,7 @@ use crate::offline::replay::{conflict, replay, unusable};
 use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
 use crate::offline::walk::Walk;
-use kraftlog_core::snapshot::checkpoint_path;
+use kraftlog_core::internal::checkpoint_path;
 use kraftlog_core::{Offset, SnapshotId};
 use kraftlog_io::IoError;
 use std::num::NonZeroUsize;

@@ -13,9 +13,9 @@ use crate::offline::request::Job;
 use kraftlog_codecs::batch::BatchHeader;
 use kraftlog_codecs::epochs::{self, EpochsError};
 use kraftlog_codecs::names;
-use kraftlog_core::inspect::{LogFiles, SegmentsRead, SnapshotPlan};
 use kraftlog_core::internal::{
-    Inspected, epoch_at, epochs_agree, epochs_difference, epochs_from, outdated_vote,
+    Inspected, LogFiles, SegmentsRead, SnapshotPlan, epoch_at, epochs_agree, epochs_difference, epochs_from,
+    outdated_vote,
 };
 use kraftlog_core::{Epoch, Offset};
 use std::path::Path;

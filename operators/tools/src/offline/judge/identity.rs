@@ -14,9 +14,10 @@ use kraftlog_codecs::uuid::Uuid;
 use kraftlog_codecs::{names, properties};
 use kraftlog_core::NodeId;
 use kraftlog_core::internal::{
-    DirFault, IdentityFault, META_PROPERTIES_BYTES_MAX, cluster_id_fault, misplaced_log, small_file,
+    DirState, Ensemble, JOIN_INTERRUPTED, LogDir, META_PROPERTIES_BYTES_MAX, USE_ONE_NAME, cluster_id_fault,
+    misplaced_log, small_file,
 };
-use kraftlog_core::node::{DirState, Ensemble, IdentityError, LogDir, LogDirError, NodeConfig};
+use kraftlog_core::node::{IdentityError, LogDirError, NodeConfig};
 use kraftlog_io::{Disk, IoError};
 use std::path::Path;
 
@@ -174,19 +175,19 @@ fn check_dir(job: Job<'_>, dir: &LogDir, ids: &Ids, has_log: bool) -> Result<Opt
 
 fn unusable_dir(dir: &LogDir, error: &LogDirError) -> Result<Finding, IoError> {
     let finding = |kind, found: &str| Finding::new(kind, dir.meta_path(), EXPECTED, found);
-    Ok(match DirFault::from(error) {
-        DirFault::NotADirectory => finding(Kind::NotFormatted, "no directory"),
-        DirFault::JoinInterrupted { path, advice } => {
+    Ok(match error {
+        LogDirError::NotADirectory { .. } => finding(Kind::NotFormatted, "no directory"),
+        LogDirError::JoinInterrupted { path } => {
             let finding = Finding::new(
                 Kind::Interrupted,
                 path,
                 "no such file",
                 "the identity of a broker in the middle of a join",
             );
-            Finding { remedy: Remedy::Advice(advice), ..finding }
+            Finding { remedy: Remedy::Advice(JOIN_INTERRUPTED), ..finding }
         }
-        DirFault::Io(error) => return Err(error.clone()),
-        DirFault::Malformed(cause) => {
+        LogDirError::Io { error } => return Err(error.clone()),
+        LogDirError::Malformed { cause, .. } => {
             let kind = match cause {
                 MetaPropertiesError::EmptyMetaProperties => Kind::EmptyMetaProperties,
                 MetaPropertiesError::UnsupportedMetaVersion { .. } => Kind::UnsupportedMetaVersion,
@@ -219,10 +220,10 @@ fn maybe_not_migrated(dir: &LogDir) -> Option<Finding> {
 }
 
 pub(crate) fn disagreement(error: IdentityError) -> Finding {
-    match IdentityFault::from(&error) {
-        IdentityFault::ClusterIdMismatch { path, expected, found } => other_cluster(path, expected, found),
-        IdentityFault::NodeIdMismatch { path, expected, found } => other_node(path, expected, found),
-        IdentityFault::DuplicateDirectoryId { id, first, second } => {
+    match &error {
+        IdentityError::ClusterIdMismatch { path, expected, found } => other_cluster(path, expected, found),
+        IdentityError::NodeIdMismatch { path, expected, found } => other_node(path, *expected, found),
+        IdentityError::DuplicateDirectoryId { id, first, second } => {
             let found = format!("{id}, which is also the id of {}", first.display());
             Finding::new(
                 Kind::DuplicateDirectoryId,
@@ -231,15 +232,15 @@ pub(crate) fn disagreement(error: IdentityError) -> Finding {
                 found,
             )
         }
-        IdentityFault::SameDirectory { second, advice } => Finding {
-            remedy: Remedy::Operator(advice),
+        IdentityError::SameDirectory { second, .. } => Finding {
+            remedy: Remedy::Operator(USE_ONE_NAME),
             ..Finding::new(Kind::DuplicateDirectoryId, second, "one name", format!("that {error}"))
         },
-        IdentityFault::ReservedDirectoryId { dir, id } => {
+        IdentityError::ReservedDirectoryId { dir, id } => {
             let found = format!("the reserved directory.id {id}");
             Finding::new(Kind::MetaPropertiesInvalid, dir.join(names::META_PROPERTIES), EXPECTED, found)
         }
-        IdentityFault::IdMissing { path } => {
+        IdentityError::ClusterIdMissing { path } | IdentityError::NodeIdMissing { path } => {
             Finding::new(Kind::MetaPropertiesInvalid, path, EXPECTED, &error)
         }
     }

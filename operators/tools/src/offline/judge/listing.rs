@@ -15,8 +15,7 @@ use kraftlog_codecs::crc::crc32c;
 use kraftlog_codecs::names::{self, Name, PartitionDir};
 use kraftlog_core::LogConfig;
 use kraftlog_core::bare_log::StateFault;
-use kraftlog_core::inspect::LogFiles;
-use kraftlog_core::internal::{STATE_FILE, small_file};
+use kraftlog_core::internal::{LogFiles, STATE_FILE, small_file};
 use kraftlog_io::{Disk, Entry, EntryKind, IoError, OpenHow};
 use std::path::Path;
 

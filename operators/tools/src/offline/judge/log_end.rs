@@ -8,9 +8,9 @@ use crate::offline::log_map::Gap;
 use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
 use kraftlog_codecs::names::{self, Name};
-use kraftlog_core::inspect::{LogExtent, LogFiles, SnapshotPlan};
-use kraftlog_core::internal::{End, EndVerdict, Inspected, Sign, judge_end};
-use kraftlog_core::snapshot::checkpoint_path;
+use kraftlog_core::internal::{
+    End, EndVerdict, Inspected, LogExtent, LogFiles, Sign, SnapshotPlan, checkpoint_path, judge_end,
+};
 use kraftlog_core::{Offset, SnapshotId};
 use kraftlog_io::IoError;
 use std::path::Path;

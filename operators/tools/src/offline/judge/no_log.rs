@@ -5,10 +5,8 @@ use crate::offline::finding::Finding;
 use crate::offline::kind::{Kind, Remedy, Verdict};
 use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
-use kraftlog_core::bootstrap::BootstrapSource;
-use kraftlog_core::internal::{
-    JOIN_JOURNAL, check_not_vanished, partition_names, partitions_in_use, read_bootstrap,
-};
+use kraftlog_core::bootstrap::{Bootstrap, BootstrapSource};
+use kraftlog_core::internal::{JOIN_JOURNAL, check_not_vanished, partition_names, partitions_in_use};
 use kraftlog_core::node::{NodeConfig, ProcessRole};
 use kraftlog_io::{Disk, EntryKind, IoError};
 use std::path::Path;
@@ -69,7 +67,7 @@ pub(super) async fn check(job: Job<'_>, report: &mut NodeReport) -> Result<(), I
 /// The format of a controller writes a zero checkpoint or `bootstrap.checkpoint`.
 async fn lacks_files_of_format(job: Job<'_>, report: &NodeReport) -> bool {
     report.map.snapshots.is_empty()
-        && read_bootstrap(job.disk, &job.place.home)
+        && Bootstrap::read(job.disk, &job.place.home)
             .await
             .is_ok_and(|found| matches!(found.source(), BootstrapSource::Default))
 }

@@ -12,9 +12,8 @@ use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::features::{METADATA_VERSION, replaces_metadata_version};
 use kraftlog_codecs::metadata::{Framed, MetadataRecord, PartitionRecord};
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_core::bare_log::OpenError;
-use kraftlog_core::control::{ControlFault, KRAFT_VERSION_MAX};
-use kraftlog_core::internal::{check_kraft_version, refuse_migration};
+use kraftlog_core::bare_log::{ControlFault, OpenError};
+use kraftlog_core::internal::{KRAFT_VERSION_MAX, check_kraft_version, refuse_migration};
 use kraftlog_core::{NodeId, Offset, VoterSet};
 use std::path::{Path, PathBuf};
 

@@ -13,9 +13,10 @@ use crate::offline::request::Job;
 use kraftlog_codecs::batch::{Batch, BatchHeader};
 use kraftlog_codecs::names;
 use kraftlog_core::bare_log::OpenError;
-use kraftlog_core::inspect::{
+use kraftlog_core::inspect::Tail;
+use kraftlog_core::internal::{
     BadIndex, DAMAGED_PLACES_MAX, DamagedPlace, FoundSegment, LogExtent, LogFiles, ReadOptions,
-    SegmentVisitor, SegmentsRead, Tail, read_segments,
+    SegmentVisitor, SegmentsRead, read_segments,
 };
 use kraftlog_core::{Epoch, Offset};
 use kraftlog_io::IoError;

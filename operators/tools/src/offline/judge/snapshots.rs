@@ -8,9 +8,10 @@ use crate::offline::kind::{Kind, Remedy};
 use crate::offline::progress::Progress;
 use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
-use kraftlog_core::inspect::{LogExtent, LogFiles};
-use kraftlog_core::internal::{Inspected, epoch_at, is_in_place, is_redundant, with_causes};
-use kraftlog_core::snapshot::{SnapshotFault, checkpoint_path, read_batches};
+use kraftlog_core::internal::{
+    Inspected, LogExtent, LogFiles, checkpoint_path, epoch_at, is_in_place, is_redundant, with_causes,
+};
+use kraftlog_core::snapshot::{SnapshotFault, read_batches};
 use kraftlog_core::{SnapshotId, VoterSet};
 use kraftlog_io::IoError;
 use std::collections::BTreeSet;

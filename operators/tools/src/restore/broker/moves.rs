@@ -35,9 +35,9 @@ use super::{closing, directory_id};
 use crate::offline::judge::kafka_files::read_offsets;
 use crate::offline::survey::{head, tail};
 use kraftlog_core::internal::{
-    JOIN_JOURNAL, LOG_MARKER, META_PROPERTIES_BYTES_MAX, mode_of, protect_records,
+    JOIN_JOURNAL, JOINING_IDENTITY, LOG_MARKER, META_PROPERTIES_BYTES_MAX, mode_of, protect_records,
 };
-use kraftlog_core::node::{JOINING_IDENTITY, NodeConfig};
+use kraftlog_core::node::NodeConfig;
 use kraftlog_io::access::FILE_MODE;
 use kraftlog_io::disk::{list_through_links, remove_if_exists, remove_tree};
 

@@ -4,7 +4,7 @@
 //! The file may be a secret that was named by mistake, so no error has a part of its content.
 
 use super::error::ReportError;
-use kraftlog_core::settings::SavedText;
+use kraftlog_core::internal::SavedText;
 use serde::de::IgnoredAny;
 use std::borrow::Cow;
 use std::collections::BTreeMap;

@@ -1,7 +1,7 @@
 //! Reads a script, which an operator may have edited. A line of a topic that is not understood is an error, and is never left out.
 
 use super::script::{HEADER_START, Header, LINES_END, LINES_START, ScriptError, SettingsScript, is_plain};
-use kraftlog_core::settings::SavedText;
+use kraftlog_core::internal::SavedText;
 use std::collections::BTreeMap;
 
 /// 0.1.1 wrote one command for each topic, with these words around its options.
