@@ -11,7 +11,6 @@
 use crate::cursor::{Put, Reader};
 use crate::error::{DecodeError, EncodeError};
 use crate::secrets::Length;
-use crate::varint;
 use std::fmt;
 
 /// Borrowed tagged fields that the schema does not know, in ascending order.

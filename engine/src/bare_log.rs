@@ -26,7 +26,7 @@
 
 // The name of this module is not `log`: after `use kraftlog::*`, that name would hide the crate `log`.
 
-pub use crate::contents::observed::Watch;
+pub use crate::contents::watch::Watch;
 pub use crate::files::dir::MetadataDir;
 pub use crate::log::append_as_follower::FollowerAppend;
 pub use crate::log::fetch::{FetchAnswer, FetchOutcome};

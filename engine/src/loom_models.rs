@@ -10,11 +10,11 @@
 //! The registry of locked directories and the task of a lane have their models in `kraftlog-io`.
 
 use crate::contents::log::Ends;
-use crate::contents::observed::{Observed, View};
 use crate::lane::patience::{Patience, Wait};
 use crate::lane::shared::answer::{Outcome, Outcomes};
 use crate::sync::budget::Budget;
 use crate::sync::fence::Fence;
+use crate::sync::observed::{Observed, View};
 use crate::sync::oneshot::oneshot;
 use crate::sync::queue::{Queue, Woken};
 use crate::sync::{AtomicBool, AtomicU64, Ordering};

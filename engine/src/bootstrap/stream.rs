@@ -6,7 +6,8 @@
 use super::error::{BootstrapError, FileFault};
 use super::file::{BatchReader, CheckedFile};
 use super::writes::{Packer, RecordList};
-use crate::sync::channel::{Receiver, Sender, channel};
+use futures_channel::mpsc::{Receiver, Sender, channel};
+use futures_util::{SinkExt, StreamExt};
 use kraftlog_codecs::batch::Batch;
 use kraftlog_io::{Disk, Rt};
 use std::path::Path;
@@ -26,15 +27,16 @@ impl Stream {
         added: Vec<Vec<u8>>,
         packer: Packer,
     ) -> Result<Stream, BootstrapError> {
-        let (sender, receiver) = channel(1);
+        // A sender has room for one batch of its own.
+        let (mut sender, receiver) = channel(0);
         rt.spawn_lane(
             "kraftlog-files",
             metadata_dir,
             Box::new(move |disk| {
                 Box::pin(async move {
-                    let sent = send_all(&*disk, file, &added, packer, &sender).await;
+                    let sent = send_all(&*disk, file, &added, packer, &mut sender).await;
                     // An error means that the stream was dropped.
-                    let _ = sender.send(sent.map(|()| None)).await;
+                    let _ = sender.feed(sent.map(|()| None)).await;
                 })
             }),
         )?;
@@ -42,7 +44,7 @@ impl Stream {
     }
 
     pub(super) async fn next(&mut self) -> Item {
-        self.0.recv().await.unwrap_or(Err(BootstrapError::LaneGone))
+        self.0.next().await.unwrap_or(Err(BootstrapError::LaneGone))
     }
 }
 
@@ -51,7 +53,7 @@ async fn send_all(
     file: Option<CheckedFile>,
     added: &[Vec<u8>],
     mut packer: Packer,
-    sender: &Sender<Item>,
+    sender: &mut Sender<Item>,
 ) -> Result<(), BootstrapError> {
     if let Some(CheckedFile { path, crcs }) = file {
         let changed = || BootstrapError::Invalid { path: path.clone(), fault: FileFault::Changed };
@@ -82,6 +84,6 @@ async fn send_all(
 }
 
 /// Fails if the stream was dropped. That error only ends the lane; nobody receives it.
-async fn send(sender: &Sender<Item>, batch: RecordList) -> Result<(), BootstrapError> {
-    sender.send(Ok(Some(batch))).await.map_err(|_| BootstrapError::LaneGone)
+async fn send(sender: &mut Sender<Item>, batch: RecordList) -> Result<(), BootstrapError> {
+    sender.feed(Ok(Some(batch))).await.map_err(|_| BootstrapError::LaneGone)
 }

@@ -1,7 +1,7 @@
 //! What the log is: one value, without I/O, clock, or threads.
 //!
 //! Recovery creates it. `kraftlog.state` is written from it. Lanes and handles share it under one lock, which is
-//! held only to move prepared data (see [`Observed`](crate::contents::observed::Observed)).
+//! held only to move prepared data (see [`Observed`](crate::sync::observed::Observed)).
 //!
 //! An operation that adds data changes it *after* its I/O: [`append`](Contents::append) when the bytes can be read
 //! (perhaps only from memory, see [`end_in_files`](Contents::end_in_files)),

@@ -9,11 +9,11 @@
 //! to write zeros would cost it more time than they save.
 
 use crate::contents::log::Contents;
-use crate::contents::observed::Observed;
 use crate::contents::segment::{Segment, encode_time_index};
 use crate::files::batch_start::shorten_segment;
 use crate::files::foreign_change::{ForeignChange, LastBytes, Look};
 use crate::files::steps::{FILE_MODE, RECORDS_MODE, SECTOR_BYTES, check_len_max};
+use crate::sync::observed::Observed;
 use crate::values::config::{LogConfig, Preallocation};
 use crate::values::error::{fences, reason};
 use crate::values::ids::Offset;

@@ -6,7 +6,8 @@
 //!
 //! `dir_lock.rs` takes the lock, and this file chooses the back end. It reads and writes nothing in the directory.
 
-use crate::files::dir_lock::{Held, Lock, Use, adopt, lock};
+use crate::files::dir_lock::{Held, Lock, adopt, lock};
+use crate::sync::observed::{Observed, View};
 use crate::sync::{AtomicU64, Mutex, Ordering};
 use crate::values::ids::Offset;
 use crate::values::outcome::open_error::OpenError;
@@ -15,10 +16,8 @@ use kraftlog_io::task::{UnblockDrop, unblock};
 use kraftlog_io::{
     BackendChoice, BackendReport, DirId, DirLock, IoError, LocalExecutor, LockError, Op, Rt, ThreadRt,
 };
-use std::future::poll_fn;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
-use std::task::Poll;
 
 /// One locked directory: the metadata log and the vote in it share a lane and a fence.
 #[derive(Clone)]
@@ -33,14 +32,13 @@ pub(crate) struct DirInner {
     rt: Arc<dyn Rt>,
     backend: BackendReport,
     /// A directory has one open log at a time.
-    log: Mutex<LogPlace>,
+    log: Observed<LogPlace>,
     next_log: AtomicU64,
     /// The durable end of a log whose folder was taken away. The marker of an only voter tells less: it has no offset, and
     /// other voters have none.
     end_of_lost_log: Mutex<Option<Offset>>,
     /// The cluster id, if a node has stored it here after its start. An open log uses it at once.
     pub(crate) learned_cluster_id: SharedClusterId,
-    use_: Arc<Use>,
     lock: UnblockDrop<Lock>,
 }
 
@@ -55,6 +53,14 @@ enum LogPlace {
     Open(u64),
     /// Only lanes are left.
     Draining,
+}
+
+impl View for LogPlace {
+    type Seen = LogPlace;
+
+    fn view(&self) -> LogPlace {
+        *self
+    }
 }
 
 impl MetadataDir {
@@ -147,11 +153,10 @@ impl MetadataDir {
             path: path.to_path_buf(),
             rt,
             backend,
-            log: Mutex::new(LogPlace::Free),
+            log: Observed::new(LogPlace::Free),
             next_log: AtomicU64::new(0),
             end_of_lost_log: Mutex::new(None),
             learned_cluster_id: Arc::default(),
-            use_: Arc::clone(&held.use_),
             lock,
         });
         MetadataDir { inner, held: Arc::new(held) }
@@ -201,20 +206,19 @@ impl DirInUse {
 impl DirInner {
     /// Reserves the directory for one log, until the lease is dropped.
     pub(crate) fn claim_log(self: &Arc<DirInner>) -> Option<LogLease> {
-        let mut place = self.log.lock();
-        match *place {
+        self.log.change_quietly(|place| match place {
             LogPlace::Free => {
                 let number = self.next_log.fetch_add(1, Ordering::SeqCst);
                 *place = LogPlace::Open(number);
                 Some(LogLease { other_locks: Mutex::new(None), dir: Arc::clone(self), number })
             }
             LogPlace::Open(_) | LogPlace::Draining => None,
-        }
+        })
     }
 
     /// True if there is no handle of an open log, so that waiting for [`log_freed`](DirInner::log_freed) makes sense.
     pub(crate) fn log_is_draining(&self) -> bool {
-        !matches!(*self.log.lock(), LogPlace::Open(_))
+        !matches!(self.log.view(), LogPlace::Open(_))
     }
 
     /// Refuses a log that ends before the one whose folder was taken away. `end` is `None` if the folder is still missing.
@@ -240,15 +244,7 @@ impl DirInner {
     /// Waits until the lanes of a dropped log have ended. Several opens may wait; the first one gets the directory,
     /// and the others then find an open log.
     pub(crate) async fn log_freed(&self) {
-        poll_fn(|context| {
-            self.use_.wake_later(context.waker());
-            // This look comes after the entry in the list, so that no change between the two is missed.
-            match *self.log.lock() {
-                LogPlace::Free | LogPlace::Open(_) => Poll::Ready(()),
-                LogPlace::Draining => Poll::Pending,
-            }
-        })
-        .await;
+        self.log.wait(|place| (place != LogPlace::Draining).then_some(())).await;
     }
 }
 
@@ -268,17 +264,17 @@ impl LogLease {
 
     /// The last handle of this log was dropped.
     pub(crate) fn drains(&self) {
-        let mut place = self.dir.log.lock();
-        if *place == LogPlace::Open(self.number) {
-            *place = LogPlace::Draining;
-        }
+        self.dir.log.change_quietly(|place| {
+            if *place == LogPlace::Open(self.number) {
+                *place = LogPlace::Draining;
+            }
+        });
     }
 }
 
 impl Drop for LogLease {
     fn drop(&mut self) {
-        *self.dir.log.lock() = LogPlace::Free;
-        self.dir.use_.wake();
+        self.dir.log.change(|place| *place = LogPlace::Free);
     }
 }
 

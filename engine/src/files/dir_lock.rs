@@ -1,13 +1,12 @@
 //! The lock of a metadata directory, and the wait of a later open in this process until an earlier use has freed it.
 
+use crate::sync::observed::Observed;
 use crate::sync::{AtomicBool, Mutex, Ordering};
 use kraftlog_io::task::{UnblockDrop, unblock};
 use kraftlog_io::{DirId, DirLock, HeldLock, LockError, Rt};
 use std::collections::HashMap;
-use std::future::poll_fn;
 use std::path::Path;
 use std::sync::{Arc, OnceLock, Weak};
-use std::task::{Poll, Waker};
 
 /// The lock of a directory, for which a later open in this process can wait.
 pub(super) struct Lock {
@@ -34,43 +33,20 @@ impl Lock {
 }
 
 /// What a later open of the same directory in this process waits for.
-pub(super) struct Use {
+struct Use {
     handles_gone: AtomicBool,
-    freed: AtomicBool,
-    waiting: Mutex<Vec<Waker>>,
-}
-
-impl Use {
-    async fn freed(&self) {
-        poll_fn(|context| {
-            self.wake_later(context.waker());
-            match self.freed.load(Ordering::SeqCst) {
-                true => Poll::Ready(()),
-                false => Poll::Pending,
-            }
-        })
-        .await;
-    }
-
-    pub(super) fn wake_later(&self, waker: &Waker) {
-        self.waiting.lock().push(waker.clone());
-    }
-
-    pub(super) fn wake(&self) {
-        let waiting = std::mem::take(&mut *self.waiting.lock());
-        waiting.into_iter().for_each(Waker::wake);
-    }
+    /// It is closed when the lock is free.
+    locked: Observed<()>,
 }
 
 /// Held by handles only, never by lanes: when the last one is dropped, only lanes are left.
 pub(super) struct Held {
-    pub(super) use_: Arc<Use>,
+    use_: Arc<Use>,
 }
 
 impl Default for Held {
     fn default() -> Held {
-        let (handles_gone, freed) = (AtomicBool::new(false), AtomicBool::new(false));
-        Held { use_: Arc::new(Use { handles_gone, freed, waiting: Mutex::new(Vec::new()) }) }
+        Held { use_: Arc::new(Use { handles_gone: AtomicBool::new(false), locked: Observed::default() }) }
     }
 }
 
@@ -85,8 +61,7 @@ struct Freed(Arc<Use>);
 
 impl Drop for Freed {
     fn drop(&mut self) {
-        self.0.freed.store(true, Ordering::SeqCst);
-        self.0.wake();
+        self.0.locked.close();
     }
 }
 
@@ -115,7 +90,7 @@ pub(super) async fn lock(
         let (path, rt, use_) = (path.to_path_buf(), rt.cloned(), Arc::clone(&held.use_));
         match unblock(move || try_lock(&path, rt.as_deref(), use_)).await? {
             Attempt::Taken(lock) => return Ok((held, lock)),
-            Attempt::Draining(used) => used.freed().await,
+            Attempt::Draining(used) => used.locked.closed().await,
         }
     }
 }
@@ -132,8 +107,8 @@ fn try_lock(path: &Path, rt: Option<&dyn Rt>, use_: Arc<Use>) -> Result<Attempt,
     // Held until the new lock is registered, so that no other attempt finds a lock without its use. `DirLock` also locks
     // only one directory at a time.
     let mut in_use = in_use().lock();
-    // Looked up before the lock is tried, so that a lock that is freed in between shows as `freed`.
-    let used = in_use.get(&id).and_then(Weak::upgrade).filter(|used| !used.freed.load(Ordering::SeqCst));
+    // Looked up before the lock is tried, so that a lock that is freed in between shows as free.
+    let used = in_use.get(&id).and_then(Weak::upgrade).filter(|used| !used.locked.is_closed());
 
     let acquired = match rt {
         Some(rt) => rt.lock_dir(path),

@@ -16,12 +16,13 @@ use crate::files::snapshot::batches::{BATCHES_AHEAD, Batches, Next, SnapshotBatc
 use crate::files::snapshot::complete::SnapshotSummary;
 use crate::lane::shared::snapshots::FileId;
 use crate::lane::shared::state::Shared;
-use crate::sync::channel::{Dropped, Receiver, Sender, channel};
 use crate::sync::ending::Ending;
 use crate::values::ids::SnapshotId;
 use crate::values::snapshot::error::SnapshotError;
 use crate::values::snapshot::fault::SnapshotFault;
 use crate::values::snapshot::head::{Quorums, SnapshotHead};
+use futures_channel::mpsc::{Receiver, SendError, Sender, channel};
+use futures_util::{SinkExt, StreamExt};
 use kraftlog_codecs::batch::Batch;
 use kraftlog_io::{Disk, OpenHow, Rt};
 use std::fmt;
@@ -67,7 +68,8 @@ impl SnapshotReader {
         file: FileId,
         len: u64,
     ) -> Result<SnapshotReader, SnapshotError> {
-        let (sender, items) = channel(BATCHES_AHEAD);
+        // A sender has room for one batch of its own. `feed` does not wait until the caller has taken that one.
+        let (sender, items) = channel(BATCHES_AHEAD - 1);
         let path = checkpoint_path(&shared.part_dir, id);
         let lane_path = path.clone();
         shared.spawn_reader(async move |disk| lane(&*disk, lane_path, len, sender).await)?;
@@ -154,7 +156,7 @@ impl Stream {
         if let Some(ended) = &self.ended {
             return ended.clone().map(|_| None);
         }
-        let ended = match self.items.recv().await {
+        let ended = match self.items.next().await {
             Some(Item::Batch(batch)) => return Ok(Some(batch)),
             Some(Item::End(summary)) => Ok(summary),
             Some(Item::Failed(error)) => Err(error),
@@ -165,30 +167,30 @@ impl Stream {
     }
 }
 
-async fn lane(disk: &dyn Disk, path: PathBuf, len: u64, items: Sender<Item>) {
-    let last = match read(disk, &path, len, &items).await {
+async fn lane(disk: &dyn Disk, path: PathBuf, len: u64, mut items: Sender<Item>) {
+    let last = match read(disk, &path, len, &mut items).await {
         Ok(Ok(summary)) => Item::End(summary),
-        Ok(Err(Dropped)) => return,
+        Ok(Err(_)) => return,
         Err(error) => Item::Failed(error),
     };
     // An error means that the reader was dropped.
-    let _ = items.send(last).await;
+    let _ = items.feed(last).await;
 }
 
 async fn read(
     disk: &dyn Disk,
     path: &Path,
     len: u64,
-    items: &Sender<Item>,
-) -> Result<Result<SnapshotSummary, Dropped>, SnapshotError> {
+    items: &mut Sender<Item>,
+) -> Result<Result<SnapshotSummary, SendError>, SnapshotError> {
     let file = disk.open(path, OpenHow::Read).await?;
     let mut batches = Batches::new(&*file, len);
     loop {
         match batches.next().await? {
             Ok(Next::End(summary)) => return Ok(Ok(summary)),
             Ok(Next::Batch(batch)) => {
-                if items.send(Item::Batch(batch)).await.is_err() {
-                    return Ok(Err(Dropped));
+                if let Err(dropped) = items.feed(Item::Batch(batch)).await {
+                    return Ok(Err(dropped));
                 }
             }
             Err(fault) => return Err(SnapshotError::Invalid { path: path.to_path_buf(), fault }),

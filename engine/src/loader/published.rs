@@ -3,8 +3,8 @@
 use super::error::LoadError;
 use super::snapshot_pause::SnapshotPause;
 use crate::bootstrap::ReplayedState;
-use crate::contents::observed::View;
 use crate::log::snapshot::write::Frozen;
+use crate::sync::observed::View;
 use crate::values::ids::{Offset, SnapshotId, VoterSet};
 use kraftlog_image::Image;
 use std::sync::Arc;

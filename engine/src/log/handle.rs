@@ -2,7 +2,7 @@
 
 use crate::contents::catalog::checkpoint_path;
 use crate::contents::log::{Contents, Ends};
-use crate::contents::observed::Watch;
+use crate::contents::watch::Watch;
 use crate::files::dir::DirInUse;
 use crate::lane::shared::state::Shared;
 use crate::metrics::Metrics;

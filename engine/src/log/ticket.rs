@@ -1,6 +1,6 @@
 //! What an append returns at once, and the waits until it can be read and is durable.
 
-use crate::contents::observed::Watch;
+use crate::contents::watch::Watch;
 use crate::lane::shared::answer::{Answer, Outcome};
 use crate::sync::blocking::block_on;
 use crate::sync::{AtomicBool, Ordering};

@@ -3,11 +3,8 @@
 //! Readers never see an id that is not durable: [`ClusterId::set`] is called after the files are written.
 //! The id never changes after that.
 
-use crate::sync::Mutex;
-use crate::sync::wakers::Wakers;
-use std::future::poll_fn;
+use crate::sync::observed::Observed;
 use std::sync::{Arc, OnceLock};
-use std::task::Poll;
 
 /// Returns what is wrong with an id that can only be a mistake, for example one with a line end from a shell script.
 pub fn fault(id: &str) -> Option<&'static str> {
@@ -33,7 +30,8 @@ pub struct ClusterId {
 #[derive(Default)]
 struct Shared {
     id: OnceLock<Arc<str>>,
-    waiting: Mutex<Wakers>,
+    /// It is closed when the id is set.
+    unknown: Observed<()>,
 }
 
 impl std::fmt::Debug for ClusterId {
@@ -46,7 +44,7 @@ impl ClusterId {
     pub(super) fn new(id: Option<&str>) -> ClusterId {
         let cell = ClusterId::default();
         if let Some(id) = id {
-            let _ = cell.shared.id.set(Arc::from(id));
+            cell.set(id);
         }
         cell
     }
@@ -61,23 +59,14 @@ impl ClusterId {
     /// # Cancel safety
     /// Dropping the future has no effect.
     pub async fn wait(&self) -> Arc<str> {
-        poll_fn(|context| {
-            if let Some(id) = self.get() {
-                return Poll::Ready(id);
-            }
-            self.shared.waiting.lock().add(context.waker());
-            // `set` may have taken the list before this waker was in it.
-            self.get().map_or(Poll::Pending, Poll::Ready)
-        })
-        .await
+        self.shared.unknown.closed().await;
+        self.get().expect("the id is set before the wait ends")
     }
 
     /// Sets the durable id and wakes all waiting tasks. A second call has no effect.
     pub(super) fn set(&self, id: &str) {
-        if self.shared.id.set(Arc::from(id)).is_ok() {
-            let waiting = std::mem::take(&mut *self.shared.waiting.lock());
-            waiting.wake();
-        }
+        self.shared.id.get_or_init(|| Arc::from(id));
+        self.shared.unknown.close();
     }
 }
 

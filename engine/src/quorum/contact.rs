@@ -2,8 +2,8 @@
 
 use super::error::QuorumError;
 use super::leader::leader_state::LeaderState;
-use crate::contents::observed::View;
 use crate::loader::Position;
+use crate::sync::observed::View;
 use crate::sync::period::Period;
 use crate::values::ids::{Endpoint, Epoch, Leader, NodeId, Offset};
 use std::collections::VecDeque;

@@ -3,29 +3,26 @@
 //! A panic drops the operations of its lane while it unwinds, and its message is known only after that. So a
 //! caller whose operation was dropped waits here for the reason.
 
-use crate::sync::oneshot::{Receiver, Sender, oneshot};
-use crate::sync::{Mutex, OnceLock};
+use crate::sync::OnceLock;
+use crate::sync::observed::Observed;
 use crate::values::error::QueueClosed;
 
 /// Empty while the lanes accept operations.
 pub(crate) struct Ending {
     reason: OnceLock<QueueClosed>,
-    /// It is dropped when there is a reason.
-    open: Mutex<Option<Sender<()>>>,
-    ended: Receiver<()>,
+    /// It is closed when there is a reason.
+    ended: Observed<()>,
 }
 
 impl Ending {
     pub(crate) fn new() -> Ending {
-        let (open, ended) = oneshot();
-        Ending { reason: OnceLock::new(), open: Mutex::new(Some(open)), ended }
+        Ending { reason: OnceLock::new(), ended: Observed::default() }
     }
 
     /// Keeps `reason` if it is the first, and wakes the callers that wait for it. Returns the first one.
     pub(crate) fn set(&self, reason: QueueClosed) -> &QueueClosed {
         let first = self.reason.get_or_init(|| reason);
-        let open = self.open.lock().take();
-        drop(open);
+        self.ended.close();
         first
     }
 
@@ -35,7 +32,7 @@ impl Ending {
 
     /// Waits for the reason.
     pub(crate) async fn reason(&self) -> QueueClosed {
-        self.ended.get().await;
+        self.ended.closed().await;
         self.get().expect("the reason is set before the wait ends").clone()
     }
 

@@ -6,11 +6,11 @@
 pub(crate) mod backoff;
 pub(crate) mod blocking;
 pub(crate) mod budget;
-pub(crate) mod channel;
 pub(crate) mod ending;
 pub(crate) mod fence;
 pub(crate) mod guard;
 pub(crate) mod line;
+pub(crate) mod observed;
 pub(crate) mod on_lane;
 pub(crate) mod oneshot;
 pub(crate) mod period;

@@ -1,21 +1,23 @@
 //! Counts the running lanes of one log, so that close can wait until they have freed the directory.
 
 use crate::sync::Mutex;
+use crate::sync::observed::{Observed, View};
 use kraftlog_io::IoError;
-use std::future::poll_fn;
 use std::sync::Arc;
-use std::task::{Poll, Waker};
 
 /// The running lanes of a log. Snapshot streams have their own lanes, which end with the stream and are not counted.
 #[derive(Default)]
-pub(crate) struct Running {
-    inner: Mutex<Inner>,
-}
+pub(crate) struct Running(Observed<Lanes>);
 
 #[derive(Default)]
-struct Inner {
-    lanes: usize,
-    waiting: Vec<Waker>,
+struct Lanes(usize);
+
+impl View for Lanes {
+    type Seen = usize;
+
+    fn view(&self) -> usize {
+        self.0
+    }
 }
 
 /// One running lane. The lane drops it last.
@@ -25,32 +27,19 @@ pub(crate) struct RunningLane {
 
 impl Running {
     pub(crate) fn enter(self: &Arc<Running>) -> RunningLane {
-        self.inner.lock().lanes += 1;
+        self.0.change_quietly(|lanes| lanes.0 += 1);
         RunningLane { running: Arc::clone(self) }
     }
 
     /// Resolves when no lane runs.
     pub(crate) async fn ended(&self) {
-        poll_fn(|context| {
-            let mut inner = self.inner.lock();
-            if inner.lanes == 0 {
-                return Poll::Ready(());
-            }
-            inner.waiting.push(context.waker().clone());
-            Poll::Pending
-        })
-        .await;
+        self.0.wait(|lanes| (lanes == 0).then_some(())).await;
     }
 }
 
 impl Drop for RunningLane {
     fn drop(&mut self) {
-        let waiting = {
-            let mut inner = self.running.inner.lock();
-            inner.lanes -= 1;
-            if inner.lanes == 0 { std::mem::take(&mut inner.waiting) } else { Vec::new() }
-        };
-        waiting.into_iter().for_each(Waker::wake);
+        self.running.0.change(|lanes| lanes.0 -= 1);
     }
 }
 

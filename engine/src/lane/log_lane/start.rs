@@ -2,7 +2,6 @@
 
 use crate::contents::epochs::EpochCache;
 use crate::contents::log::{Contents, Recovered};
-use crate::contents::observed::Observed;
 use crate::contents::state::STATE_FILE;
 use crate::contents::vote::{OwnId, RecordedVote};
 use crate::files::active_segment::ActiveSegment;
@@ -26,6 +25,7 @@ use crate::sync::OnceLock;
 use crate::sync::budget::Budget;
 use crate::sync::ending::Ending;
 use crate::sync::fence::Fence;
+use crate::sync::observed::Observed;
 use crate::sync::queue::Queue;
 use crate::values::config::{LogConfig, Role};
 use crate::values::ids::{Epoch, Offset};

@@ -4,9 +4,9 @@
 //! group, it commits the appends in parts, and so the answer says up to which offset they are durable. A failure, or the
 //! end of the lane, applies to all the others.
 
-use crate::contents::observed::Identity;
 use crate::lane::shared::failure::Failed;
 use crate::sync::ending::Ending;
+use crate::sync::observed::Identity;
 use crate::sync::wakers::Wakers;
 use crate::sync::{AtomicU64, Mutex, Ordering};
 use crate::values::ids::Offset;

@@ -3,9 +3,9 @@
 
 use crate::contents::log::Contents;
 use crate::contents::marks::Essentials;
-use crate::contents::observed::Observed;
 use crate::lane::shared::begun::Begun;
 use crate::lane::shared::snapshot_ops::{BulkOp, ServeOp, WriterId};
+use crate::sync::observed::Observed;
 use crate::sync::queue::Queue;
 use crate::sync::running::start_once;
 use crate::sync::{AtomicU64, Mutex, Ordering};

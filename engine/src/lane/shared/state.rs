@@ -7,7 +7,6 @@
 //! - The state of the log lane is here, too: while the lane sleeps, it is in the queue, where a client can borrow it.
 
 use crate::contents::log::{Contents, SegmentId};
-use crate::contents::observed::Observed;
 use crate::contents::vote::RecordedVote;
 use crate::files::active_segment::ActiveSegment;
 use crate::files::dir::{LogLease, SharedClusterId};
@@ -24,6 +23,7 @@ use crate::metrics::Metrics;
 use crate::sync::budget::Budget;
 use crate::sync::ending::Ending;
 use crate::sync::fence::Fence;
+use crate::sync::observed::Observed;
 use crate::sync::oneshot::Receiver;
 use crate::sync::queue::{Borrowed, Queue};
 use crate::sync::running::Running;

@@ -9,8 +9,8 @@
 
 use super::draft::Draft;
 use super::term::Term;
-use crate::contents::observed::{Observed, View};
 use crate::quorum::error::QuorumError;
+use crate::sync::observed::Observed;
 use crate::sync::{AtomicBool, Ordering, ReentrantMutex, ReentrantMutexGuard};
 use crate::values::engine_error::EngineError;
 use std::cell::RefCell;
@@ -134,10 +134,4 @@ impl Drop for WakeOnDrop<'_> {
     fn drop(&mut self) {
         self.0.wake_all();
     }
-}
-
-impl View for () {
-    type Seen = ();
-
-    fn view(&self) {}
 }

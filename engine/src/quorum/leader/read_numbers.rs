@@ -1,6 +1,6 @@
 //! Which reads have begun, and which are confirmed. `reads.rs` has the rules.
 
-use crate::contents::observed::{Observed, View};
+use crate::sync::observed::{Observed, View};
 use std::time::Duration;
 
 /// The reads of one leadership, numbered from 1. The loop waits for one value and the reads for the other, so that no

@@ -3,7 +3,6 @@
 //! The lock is held only to read or to move prepared data. Tasks are woken after it is released. A change that
 //! nobody waits for takes no second lock.
 
-use crate::contents::log::{Contents, Ends};
 use crate::sync::{AtomicBool, AtomicU64, AtomicUsize, Mutex, Ordering, fence};
 use crate::values::ids::Offset;
 use std::future::poll_fn;
@@ -17,12 +16,10 @@ pub(crate) trait View {
     fn view(&self) -> Self::Seen;
 }
 
-impl View for Contents {
-    type Seen = Ends;
+impl View for () {
+    type Seen = ();
 
-    fn view(&self) -> Ends {
-        self.ends()
-    }
+    fn view(&self) {}
 }
 
 /// Differs for two values that exist at the same time, and keeps neither of them alive.
@@ -48,20 +45,9 @@ struct Entry {
     waker: Waker,
 }
 
-impl Observed<Contents> {
-    /// As [`change`](Observed::change), if records are only appended, synced, or committed. A task that waits for a later commit sleeps on,
-    /// unless the records bring a new epoch.
-    pub(crate) fn progress(&self, change: impl FnOnce(&mut Contents)) {
-        let is_other_epoch = self.change_quietly(|contents| {
-            let before = contents.durable_position().epoch;
-            change(contents);
-            contents.durable_position().epoch != before
-        });
-        if is_other_epoch { self.wake_all() } else { self.wake_after_progress() }
-    }
-
-    pub(crate) fn wake_after_progress(&self) {
-        self.wake(|| self.view().high_watermark);
+impl<T: View + Default> Default for Observed<T> {
+    fn default() -> Observed<T> {
+        Observed::new(T::default())
     }
 }
 
@@ -120,7 +106,8 @@ impl<T: View> Observed<T> {
         self.wake(|| Offset(i64::MAX));
     }
 
-    fn wake(&self, reached: impl FnOnce() -> Offset) {
+    /// Wakes those that wait from a high watermark of at most `reached`.
+    pub(crate) fn wake(&self, reached: impl FnOnce() -> Offset) {
         // Either this sees the entry of a waiting task, or the task sees the change: a task adds its entry first and
         // looks at the value again after it, with the other fence between the two.
         fence(Ordering::SeqCst);
@@ -145,7 +132,7 @@ impl<T: View> Observed<T> {
         self.wait_from(Offset(i64::MAX), |_| None::<()>).await;
     }
 
-    /// Waits until `ready` returns something. `None` if the log was closed first.
+    /// Waits until `ready` returns something. `None` if the close comes first.
     ///
     /// # Cancel safety
     /// Dropping the future loses nothing.
@@ -153,7 +140,7 @@ impl<T: View> Observed<T> {
         self.wait_from(Offset::ZERO, ready).await
     }
 
-    /// As [`wait`](Observed::wait), for a condition that [progress](Observed::progress) below this high watermark cannot fulfil.
+    /// As [`wait`](Observed::wait), for a condition that progress below this high watermark cannot fulfil.
     pub(crate) async fn wait_from<R>(
         &self,
         from: Offset,
@@ -205,58 +192,5 @@ impl<T> Drop for Waiter<'_, T> {
             waiting.remove(at);
         }
         self.observed.waiters.store(waiting.len(), Ordering::Relaxed);
-    }
-}
-
-/// Waits for changes of a log's offsets: for fetches of followers, and for tasks that act when something is durable
-/// or committed.
-///
-/// The end of the log moves as soon as bytes can be read, and the durable end when they are on stable storage. So a leader can
-/// replicate while it syncs.
-pub struct Watch {
-    contents: Arc<Observed<Contents>>,
-    seen: Ends,
-}
-
-impl Watch {
-    pub(crate) fn new(contents: Arc<Observed<Contents>>) -> Watch {
-        let seen = contents.view();
-        Watch { contents, seen }
-    }
-
-    /// The offsets now.
-    pub fn ends(&self) -> Ends {
-        self.contents.view()
-    }
-
-    /// The offsets, as soon as they differ from those that this watch returned last (at first: from those when it
-    /// was created). Also returns when a failed sync fences the log, with [`Ends::is_fenced`], and when records were
-    /// removed, with another [`Ends::generation`]. `None` after the log was closed.
-    ///
-    /// # Cancel safety
-    /// Dropping the future loses no change.
-    pub async fn changed(&mut self) -> Option<Ends> {
-        let seen = self.seen;
-        self.wait_for(|ends| *ends != seen).await
-    }
-
-    /// Waits until a condition is true. `None` if the log is closed before. A fenced log makes no more progress: check
-    /// [`Ends::is_fenced`] in the condition.
-    ///
-    /// # Cancel safety
-    /// Dropping the future changes nothing.
-    pub async fn wait_for(&mut self, mut condition: impl FnMut(&Ends) -> bool) -> Option<Ends> {
-        let ends = self.contents.wait(|ends| condition(&ends).then_some(ends)).await?;
-        self.seen = ends;
-        Some(ends)
-    }
-
-    pub(crate) fn log(&self) -> Identity {
-        self.contents.identity()
-    }
-
-    /// Waits until the log ends at or after `end`. False if it is closed before.
-    pub(crate) async fn reaches(&self, end: Offset) -> bool {
-        self.contents.wait(|ends| (ends.end >= end).then_some(())).await.is_some()
     }
 }
