@@ -26,7 +26,6 @@
 
 // The name of this module is not `log`: after `use kraftlog::*`, that name would hide the crate `log`.
 
-pub use crate::contents::watch::Watch;
 pub use crate::files::dir::MetadataDir;
 pub use crate::log::append_as_follower::FollowerAppend;
 pub use crate::log::fetch::{FetchAnswer, FetchOutcome};
@@ -36,6 +35,7 @@ pub use crate::log::replay::{Replay, ReplayBatch, Replayed};
 #[doc(alias("completion handle"))]
 pub use crate::log::ticket::Ticket;
 pub use crate::log::vote::QuorumStateFile;
+pub use crate::log_state::watch::Watch;
 pub use crate::values::config::Role;
 pub use crate::values::conflict::ReplayConflict;
 #[doc(alias("poisoned", "fail-stop"))]

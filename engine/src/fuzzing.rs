@@ -1,7 +1,7 @@
 //! Internal functions that `fuzz/` calls. They exist only under `--cfg fuzzing`, which cargo-fuzz sets, and are
 //! not a part of the library.
 
-use crate::contents::state::State;
+use crate::log_state::state::State;
 
 /// Reads `kraftlog.state`, writes what it has read, and reads that again.
 ///

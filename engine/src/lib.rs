@@ -75,7 +75,6 @@
 mod alone;
 pub mod bare_log;
 pub mod bootstrap;
-mod contents;
 mod conversions;
 mod files;
 pub mod format;
@@ -89,6 +88,7 @@ pub mod internal;
 mod lane;
 pub mod loader;
 mod log;
+mod log_state;
 #[cfg(all(test, loom))]
 mod loom_models;
 mod metrics;
@@ -104,7 +104,7 @@ mod values;
 
 // The alias of a type or a function is at its re-export. The search of rustdoc misses it in a private module.
 
-pub use contents::log::Ends;
+pub use log_state::log::Ends;
 pub use metrics::{Metrics, latency::LatencyHistogram};
 pub use node::NodeConfig;
 pub use quorum::{Commit, Leadership, Member};

@@ -9,14 +9,14 @@
 //! no known fault needs more. A lost wake-up shows as loom's `deadlock`: a future is polled again only after it was woken.
 //! The registry of locked directories and the task of a lane have their models in `kraftlog-io`.
 
-use crate::contents::log::Ends;
-use crate::lane::patience::{Patience, Wait};
+use crate::lane::commit_delay::{CommitDelay, Wait};
 use crate::lane::shared::answer::{Outcome, Outcomes};
-use crate::sync::budget::Budget;
+use crate::log_state::log::Ends;
 use crate::sync::fence::Fence;
 use crate::sync::observed::{Observed, View};
 use crate::sync::oneshot::oneshot;
 use crate::sync::queue::{Queue, Woken};
+use crate::sync::semaphore::Semaphore;
 use crate::sync::{AtomicBool, AtomicU64, Ordering};
 use crate::values::error::QueueClosed;
 use crate::values::ids::Offset;
@@ -164,11 +164,11 @@ fn an_operation_that_comes_during_or_after_the_wait_for_a_full_group_is_done_in_
             thread::spawn(move || [1, 2].map(|op| queue.push(op).expect("open")))
         };
 
-        let mut patience = Patience::default();
-        patience.synced(Duration::from_micros(120));
+        let mut commit_delay = CommitDelay::default();
+        commit_delay.synced(Duration::from_micros(120));
         let mut wait = Wait::new(2, 0);
         let mut done = Vec::new();
-        while patience.may_continue(&wait) {
+        while commit_delay.may_continue(&wait) {
             queue.with(|(), waiting| done.extend(waiting.drain(..)));
             wait.advance(Duration::from_micros(20), done.len());
         }
@@ -343,7 +343,7 @@ fn failed_sync(file: &'static str) -> IoError {
     IoError::new(Op::Sync, file, std::io::ErrorKind::Other)
 }
 
-/// The offsets of a log without the rest of its contents.
+/// The offsets of a log without the rest of its state.
 struct Offsets {
     end: i64,
     durable_end: i64,
@@ -503,7 +503,7 @@ fn a_wait_that_was_dropped_takes_no_wake_up_from_others() {
 #[test]
 fn bytes_that_are_given_back_reach_the_task_that_waits_for_them() {
     model(|| {
-        let budget = Arc::new(Budget::new(10));
+        let budget = Arc::new(Semaphore::new(10));
         let held = budget.try_take(8).expect("nothing is taken yet");
         let out = Arc::new(AtomicBool::new(true));
         let holder = {
@@ -513,9 +513,9 @@ fn bytes_that_are_given_back_reach_the_task_that_waits_for_them() {
                 drop(held);
             })
         };
-        let share = block_on(budget.take(5));
+        let permit = block_on(budget.take(5));
         assert!(!out.load(Ordering::SeqCst), "13 of 10 bytes are taken");
-        drop(share);
+        drop(permit);
         holder.join().expect("no panic");
         assert_eq!(budget.used(), 0);
     });
@@ -524,7 +524,7 @@ fn bytes_that_are_given_back_reach_the_task_that_waits_for_them() {
 #[test]
 fn a_caller_that_waits_for_its_turn_gets_it_when_the_one_before_it_leaves_the_line() {
     model(|| {
-        let budget = Arc::new(Budget::new(10));
+        let budget = Arc::new(Semaphore::new(10));
         let _held = budget.try_take(8).expect("nothing is taken yet");
         let mut first = Box::pin(budget.take(5));
         assert!(first.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
@@ -536,7 +536,7 @@ fn a_caller_that_waits_for_its_turn_gets_it_when_the_one_before_it_leaves_the_li
             })
         };
         drop(first);
-        let _share = second.join().expect("no panic");
+        let _permit = second.join().expect("no panic");
         assert_eq!(budget.used(), 8 + 2);
     });
 }

@@ -237,7 +237,7 @@ pub enum ScramProblem {
 
 impl BadArgument {
     /// Returns the place of the error, for a second line of a message.
-    pub(crate) fn place(&self) -> String {
+    pub(crate) fn location(&self) -> String {
         match self.component {
             Some(component) => format!("component {component} of --add-scram argument {}", self.argument),
             None => format!("--add-scram argument {}", self.argument),
@@ -539,7 +539,7 @@ mod tests {
         ] {
             let error = parse(argument).err().unwrap_or_else(|| panic!("{argument} was accepted"));
             assert_eq!(error.to_string(), text, "{argument}");
-            assert!(!format!("{error:?} {}", error.place()).contains("s3cret"), "{argument}");
+            assert!(!format!("{error:?} {}", error.location()).contains("s3cret"), "{argument}");
         }
     }
 }

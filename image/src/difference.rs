@@ -1,6 +1,6 @@
 //! What differs between two images.
 
-use crate::group::boxed;
+use crate::boxed_iter::boxed;
 use crate::image::Image;
 use crate::map::{Change, Map};
 use crate::nodes::{Broker, Controller};

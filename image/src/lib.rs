@@ -13,6 +13,7 @@
 #![doc = include_str!("../README.md")]
 #![forbid(unsafe_code)]
 
+mod boxed_iter;
 mod broker_partitions;
 mod difference;
 mod draft;
@@ -21,7 +22,6 @@ pub mod effects;
 mod entry;
 mod error;
 mod event;
-mod group;
 mod hash_index;
 #[cfg(test)]
 mod hash_index_tests;

@@ -3,7 +3,7 @@
 //! Each step leaves out what it can prove equal without unpacking: first shared nodes of the trie, then shared pages, then
 //! entries with equal bytes (`page_difference.rs`). So the cost is that of the changes, if one image was replayed from the other.
 
-use crate::group::{Group, boxed};
+use crate::boxed_iter::{BoxedIter, boxed};
 use crate::map::Change;
 use crate::page::{Page, SLOTS, bit, each_slot};
 use crate::partition::Partition;
@@ -20,7 +20,7 @@ pub(crate) struct DifferentPartitions<'a> {
     later: Option<LaterPages<'a>>,
 }
 
-type LaterPages<'a> = Group<'a, (i32, Change<Page<'a>>)>;
+type LaterPages<'a> = BoxedIter<'a, (i32, Change<Page<'a>>)>;
 
 impl<'a> Change<&'a Topic> {
     /// True if both images have the topic under one name.

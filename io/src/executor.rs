@@ -5,7 +5,7 @@
 //! that consumes the token of the park, such as a channel of std, cannot hide a wake-up either, because
 //! `notified` is still set.
 
-use crate::place::ExecutorThread;
+use crate::runs_on::ExecutorThread;
 use std::any::Any;
 use std::cell::Cell;
 use std::future::Future;

@@ -88,11 +88,11 @@ mod executor;
 #[cfg(unix)]
 mod file_system;
 #[cfg(unix)]
-mod place;
-#[cfg(unix)]
 mod refusal;
 #[cfg(unix)]
 mod registry;
+#[cfg(unix)]
+mod runs_on;
 #[cfg(unix)]
 mod sync;
 #[cfg(unix)]

@@ -8,7 +8,7 @@
 use crate::disk::{self, Disk};
 use crate::error::Result;
 use crate::lock::{DirId, DirLock, HeldLock, LockError};
-use crate::place::{self, Place};
+use crate::runs_on::{self, RunsOn};
 use std::future::{Future, poll_fn};
 use std::num::NonZeroUsize;
 use std::path::Path;
@@ -80,8 +80,8 @@ pub trait Rt: Send + Sync {
     /// The default yields the processor, or in a [task](crate::task) the executor. A simulation lets a few microseconds pass instead, in which its other tasks run. A runtime that
     /// wraps a simulated one must forward this, or the log forms smaller groups.
     fn yield_now(&self) -> disk::BoxFuture<'static, ()> {
-        if place::current() == Some(Place::Task) {
-            return Box::pin(place::yield_task());
+        if runs_on::current() == Some(RunsOn::Task) {
+            return Box::pin(runs_on::yield_task());
         }
 
         // This future has no size, so its box allocates nothing.

@@ -95,17 +95,17 @@ impl<'a, T: Element<'a>> Array<'a, T> {
         self.codes.map_or(self.bytes, |reader| reader.elements(self.bytes, T::WIDTH))
     }
 
-    /// As [`as_bytes`](Array::as_bytes), but the list of a [`CodeReader`] is encoded in the result of `room` if it fits.
+    /// As [`as_bytes`](Array::as_bytes), but the list of a [`CodeReader`] is encoded in the result of `scratch` if it fits.
     #[inline(always)]
-    pub fn as_bytes_in<'b>(&self, room: impl FnOnce() -> &'b mut [u8]) -> &'b [u8]
+    pub fn as_bytes_in<'b>(&self, scratch: impl FnOnce() -> &'b mut [u8]) -> &'b [u8]
     where
         'a: 'b,
     {
-        let Some(room) = self.codes.and_then(|_| room().get_mut(..self.len() * T::WIDTH)) else {
+        let Some(scratch) = self.codes.and_then(|_| scratch().get_mut(..self.len() * T::WIDTH)) else {
             return self.as_bytes();
         };
-        self.copy_to(room);
-        room
+        self.copy_to(scratch);
+        scratch
     }
 
     /// The elements in order.

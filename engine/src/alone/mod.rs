@@ -7,7 +7,7 @@
 //! its own, and then removes what is before it. A crash between these two steps leaves the old records in the log.
 //! A step that finds the disk full is repeated with the space of the spare file (`lane/log_lane/spare.rs`).
 //!
-//! The caller's thread runs this module. It locks the contents to set one flag, and removals wait for their turn.
+//! The caller's thread runs this module. It locks the log's state to set one flag, and removals wait for their turn.
 
 use crate::files::dir::{MetadataDir, check_path};
 use crate::files::spare::release_spare;
@@ -242,7 +242,7 @@ async fn open_and_lead(
     })?;
 
     log.initialize_leader_epoch(Epoch(log.last_epoch().0.saturating_add(1))).await?;
-    log.shared().contents.change(|contents| contents.start_alone());
+    log.shared().log_state.change(|state| state.start_alone());
     Ok((log, report))
 }
 

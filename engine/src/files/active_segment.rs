@@ -1,6 +1,6 @@
 //! The files of the active segment, which receives all appends. The log lane owns them.
 //!
-//! What the segment contains is in [`Contents`](crate::contents::log::Contents). Bytes after the data are zeros
+//! What the segment contains is in [`LogState`](crate::log_state::log::LogState). Bytes after the data are zeros
 //! (preallocation) or do not exist. After a crash, the bytes after the durable end may have any value; `recover` keeps
 //! complete batches and truncates the rest.
 //!
@@ -8,11 +8,11 @@
 //! queued. If none are left, a small group writes some itself, in the same sync. A larger one gets reserved blocks instead, because
 //! to write zeros would cost it more time than they save.
 
-use crate::contents::log::Contents;
-use crate::contents::segment::{Segment, encode_time_index};
 use crate::files::batch_start::shorten_segment;
-use crate::files::foreign_change::{ForeignChange, LastBytes, Look};
+use crate::files::foreign_change::{ForeignChange, LastBytes, SegmentCheck};
 use crate::files::steps::{FILE_MODE, RECORDS_MODE, SECTOR_BYTES, check_len_max};
+use crate::log_state::log::LogState;
+use crate::log_state::segment::{Segment, encode_time_index};
 use crate::sync::observed::Observed;
 use crate::values::config::{LogConfig, Preallocation};
 use crate::values::error::{fences, reason};
@@ -154,9 +154,9 @@ impl ActiveSegment {
     pub(crate) async fn find_change(
         &mut self,
         written: u64,
-        look: Look,
+        check: SegmentCheck,
     ) -> Result<Option<ForeignChange>, IoError> {
-        if look == Look::Full && !self.file.is_at_path().await? {
+        if check == SegmentCheck::Full && !self.file.is_at_path().await? {
             return Ok(Some(ForeignChange::Name));
         }
 
@@ -172,7 +172,7 @@ impl ActiveSegment {
     }
 
     /// True if so many groups were written since the last look that the next one is due.
-    pub(crate) fn needs_look(&self) -> bool {
+    pub(crate) fn needs_check(&self) -> bool {
         self.last_bytes.are_many()
     }
 
@@ -372,26 +372,26 @@ impl ActiveSegment {
     }
 
     /// True if many index entries wait to be written to their files.
-    pub(crate) fn has_many_index_entries(&self, contents: &Contents) -> bool {
-        contents.active().index_len() - self.index_entries_written >= INDEX_ENTRIES_WAITING_MAX
+    pub(crate) fn has_many_index_entries(&self, state: &LogState) -> bool {
+        state.active().index_len() - self.index_entries_written >= INDEX_ENTRIES_WAITING_MAX
     }
 
     /// Writes all index entries that wait to their files.
-    pub(crate) async fn write_indexes(&mut self, contents: &Observed<Contents>) -> Result<(), IoError> {
+    pub(crate) async fn write_indexes(&mut self, state: &Observed<LogState>) -> Result<(), IoError> {
         let from = self.index_entries_written;
-        let entries = contents.with(|contents| contents.active().index_len());
+        let entries = state.with(|state| state.active().index_len());
         if entries > from {
-            let bytes = Bytes::from(contents.with(|contents| contents.active().index_bytes(from)));
+            let bytes = Bytes::from(state.with(|state| state.active().index_bytes(from)));
             self.index_file.write_at(from as u64 * 8, vec![bytes]).await?;
             self.index_entries_written = entries;
         }
-        let time = contents.with(|contents| encode_time_index(&contents.active().indexer.time));
+        let time = state.with(|state| encode_time_index(&state.active().indexer.time));
         if !time.is_empty() {
             let len = time.len() as u64;
             self.time_index_file.write_at(self.time_bytes_written, vec![Bytes::from(time)]).await?;
             self.time_bytes_written += len;
             // Only this lane adds entries.
-            contents.change_quietly(|contents| contents.active_segment_mut().indexer.time.clear());
+            state.change_quietly(|state| state.active_segment_mut().indexer.time.clear());
         }
         Ok(())
     }

@@ -19,8 +19,7 @@ const POSITIONS_MAX: usize = 256;
 
 /// How much a look at the segment compares.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[doc(alias("file check"))]
-pub(crate) enum Look {
+pub(crate) enum SegmentCheck {
     /// Name, length, and the last bytes.
     Full,
     /// Without the name. The next write cannot hide a change of that.

@@ -1,6 +1,6 @@
 //! How each kind of file is read and written: the locked directory, segments with their indexes, and snapshots.
 //!
-//! The lane that owns a file runs this code. It knows no queue. Of the locks of a log, it takes only that of the contents, to copy
+//! The lane that owns a file runs this code. It knows no queue. Of the locks of a log, it takes only that of the log's state, to copy
 //! index entries, and never during I/O.
 
 pub(crate) mod active_segment;

@@ -8,10 +8,10 @@
 //!
 //! The steps work on the buffer alone, and stop where it ends. Only the loop around them reads, from the disk or from the page cache.
 
-use crate::contents::epochs::epoch_at;
-use crate::contents::log::{NewEnd, Placed};
-use crate::contents::segment::Floor;
-use crate::contents::state::LastBatch;
+use crate::log_state::epochs::epoch_at;
+use crate::log_state::log::{NewEnd, Placed};
+use crate::log_state::segment::Floor;
+use crate::log_state::state::LastBatch;
 use crate::values::config::ANSWER_BYTES_MAX;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::log_error::LogError;

@@ -35,7 +35,7 @@ pub enum FormatError {
     )]
     StaticVotersWithDynamicFlag,
     #[error("{problem}")]
-    InitialControllers { problem: VoterProblem, place: String },
+    InitialControllers { problem: VoterProblem, location: String },
     #[error("You can only use --standalone on a controller.")]
     StandaloneOnBroker,
     #[error("Invalid port {port} in dynamic voter string.")]
@@ -79,7 +79,7 @@ pub enum FormatError {
         problem: ScramProblem,
         /// The number of the argument, from 1.
         argument: usize,
-        place: String,
+        location: String,
     },
     #[error("Invalid cluster.id \"{}\": {reason}", id.escape_debug())]
     InvalidClusterId { id: String, reason: &'static str },
@@ -138,13 +138,13 @@ pub enum FormatError {
 
 impl From<BadEntry> for FormatError {
     fn from(entry: BadEntry) -> FormatError {
-        FormatError::InitialControllers { place: entry.place(), problem: entry.problem }
+        FormatError::InitialControllers { location: entry.location(), problem: entry.problem }
     }
 }
 
 impl From<BadArgument> for FormatError {
     fn from(bad: BadArgument) -> FormatError {
-        FormatError::Scram { place: bad.place(), argument: bad.argument, problem: bad.problem }
+        FormatError::Scram { location: bad.location(), argument: bad.argument, problem: bad.problem }
     }
 }
 
@@ -204,7 +204,7 @@ impl FormatError {
             list.iter().map(|dir| dir.display().to_string()).collect::<Vec<_>>().join(", ")
         };
         match self {
-            E::InitialControllers { place, .. } | E::Scram { place, .. } => vec![place.clone()],
+            E::InitialControllers { location, .. } | E::Scram { location, .. } => vec![location.clone()],
             E::InvalidClusterId { .. } => {
                 vec!["use the id of the other nodes, or create one with random-uuid".to_owned()]
             }

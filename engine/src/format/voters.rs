@@ -45,7 +45,7 @@ impl fmt::Display for EntryPart {
     }
 }
 
-/// An invalid list. `Display` is Kafka's message. [`place`](Self::place) returns the place of the error.
+/// An invalid list. `Display` is Kafka's message. [`location`](Self::location) returns the place of the error.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{problem}")]
 pub(crate) struct BadEntry {
@@ -61,7 +61,7 @@ pub(crate) struct BadEntry {
 
 impl BadEntry {
     /// Returns the place in the list, and the form of an entry.
-    pub(crate) fn place(&self) -> String {
+    pub(crate) fn location(&self) -> String {
         const FORM: &str = "an entry is id@host:port:directory-id, with an IPv6 host in brackets";
         if self.entry == 0 {
             return FORM.to_owned();

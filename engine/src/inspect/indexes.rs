@@ -2,7 +2,7 @@
 //!
 //! Recovery replaces every index that it would have written in another way. Here only a wrong entry counts.
 
-use crate::contents::segment::encode_time_index;
+use crate::log_state::segment::encode_time_index;
 use crate::recover::read::index_files::IndexFiles;
 use crate::recover::read::scan::Scanned;
 use crate::values::ids::Offset;

@@ -1,9 +1,9 @@
 //! The public view of what recovery finds in a partition directory.
 
-use crate::contents::catalog::Catalog;
-use crate::contents::state::State;
-use crate::contents::vote::{Forgotten, NEW_VOTER_FILE};
-use crate::recover::read::found_dir::{FoundDir, FoundSegment, look_at_all};
+use crate::log_state::catalog::Catalog;
+use crate::log_state::state::State;
+use crate::log_state::vote::{Forgotten, NEW_VOTER_FILE};
+use crate::recover::read::found_dir::{FoundDir, FoundSegment, read_all_entries};
 use crate::values::config::LogConfig;
 use crate::values::ids::{Offset, SnapshotId};
 use crate::values::outcome::open_error::OpenError;
@@ -50,7 +50,7 @@ impl LogFiles {
         config: &LogConfig,
     ) -> Result<(LogFiles, Vec<OpenError>), OpenError> {
         let entries = list_through_links(disk, part_dir).await?;
-        let (found, refusals) = look_at_all(disk, part_dir, entries, config).await?;
+        let (found, refusals) = read_all_entries(disk, part_dir, entries, config).await?;
 
         let has_part_dir = found.entries.iter().any(|entry| entry.name == METADATA_PARTITION_DIR);
         let has_own_log = !found.segments.is_empty() || found.catalog.latest().is_some();

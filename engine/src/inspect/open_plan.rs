@@ -88,7 +88,7 @@ async fn read(
     // An open creates the partition directory, but not the log directory.
     let is_new = disk.stat(part_dir).await?.is_none() && disk.stat(dir).await?.is_some();
     let entries = if is_new { Vec::new() } else { list_through_links(disk, part_dir).await? };
-    let found = found_dir::look_at(disk, part_dir, entries, config).await?;
+    let found = found_dir::read_entries(disk, part_dir, entries, config).await?;
     Reading::of(disk, part_dir, config, found).await
 }
 
@@ -110,23 +110,23 @@ impl OpenPlan {
         is_redundant(id, fault, self.extent, others.max().copied())
     }
 
-    fn new(part_dir: &Path, Reading { found, survey, control }: Reading) -> OpenPlan {
-        let extent = survey.extent();
-        let tail = survey.truncate_at.map(|at| Tail {
-            path: survey.segments[at.segment].path.clone(),
+    fn new(part_dir: &Path, Reading { found, scan_result, control }: Reading) -> OpenPlan {
+        let extent = scan_result.extent();
+        let tail = scan_result.truncate_at.map(|at| Tail {
+            path: scan_result.segments[at.segment].path.clone(),
             position: at.position,
             data_bytes: at.data_end - at.position,
             reason: at.reason,
-            later_segments: survey.after_truncation,
+            later_segments: scan_result.after_truncation,
         });
-        let usable = survey.inspected.iter().filter(|one| one.content.is_ok());
+        let usable = scan_result.inspected.iter().filter(|one| one.content.is_ok());
 
         OpenPlan {
             files: LogFiles { part_dir: part_dir.to_path_buf(), found },
             extent,
-            last_batch: survey.gathered.last.map(|last| last.base),
+            last_batch: scan_result.gathered.last.map(|last| last.base),
             tail,
-            snapshots: survey.plan,
+            snapshots: scan_result.plan,
             voters: control.last_voters().map(|(_, voters)| voters.clone()),
             lost_end: None,
             usable_snapshots: usable.map(|one| one.id).collect(),

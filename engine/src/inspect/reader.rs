@@ -5,7 +5,7 @@ use super::log_files::LogFiles;
 use super::resume::{self, intact_batch};
 use super::tail::Tail;
 use super::visitor::{DamagedPlace, SegmentVisitor};
-use crate::contents::state::LastBatch;
+use crate::log_state::state::LastBatch;
 use crate::recover::decide::damage::Damage;
 use crate::recover::read::after_bad_batch::DataEnd;
 use crate::recover::read::found_dir::FoundSegment;

@@ -10,9 +10,9 @@ mod simulation;
 mod snapshots;
 
 // Names, limits, and modes of files.
-pub use crate::contents::state::STATE_FILE;
-pub use crate::contents::vote::OLDER_COPY;
 pub use crate::files::steps::{RECORDS_MODE, SNAPSHOT_MODE, mode_of, protect_records};
+pub use crate::log_state::state::STATE_FILE;
+pub use crate::log_state::vote::OLDER_COPY;
 pub use crate::node::ensemble::{JOIN_JOURNAL, META_PROPERTIES_BYTES_MAX};
 pub use crate::recover::apply::full_disk::BLOCK_BYTES;
 pub use crate::recover::read::found_dir::{RESTORE_MARKS, RESTORE_STAGE_DIR};
@@ -41,8 +41,8 @@ pub use in_order::read_in_order;
 pub use snapshots::plan_if_snapshot_unusable;
 
 // Rules of recovery.
-pub use crate::contents::control::check_kraft_version;
-pub use crate::contents::epochs::epoch_at;
+pub use crate::log_state::control::check_kraft_version;
+pub use crate::log_state::epochs::epoch_at;
 pub use crate::recover::apply::derived_files::{
     agrees as epochs_agree, difference as epochs_difference, starting_at as epochs_from,
 };
@@ -50,7 +50,7 @@ pub use crate::recover::decide::choose_snapshot::is_redundant;
 pub use crate::recover::decide::lost_end::Sign;
 pub use crate::recover::decide::membership::{Membership, voter_ids};
 pub use crate::recover::decide::outdated_vote::outdated_vote;
-pub use crate::recover::decide::survey::refuse_migration;
+pub use crate::recover::decide::scan_result::refuse_migration;
 pub use crate::recover::decide::vanished_log::{LOG_MARKER, check_not_vanished};
 pub use crate::recover::decide::voters::check_static_voters;
 pub use crate::recover::read::snapshot_places::is_in_place;
@@ -82,8 +82,8 @@ pub use crate::format::options::first_records;
 pub use crate::scram::{ITERATIONS_MAX, ITERATIONS_MIN, ScramCredential, ScramMechanism};
 
 // Snapshots.
-pub use crate::contents::catalog::{Catalog, checkpoint_path};
 pub use crate::files::snapshot::encode::{Head, SnapshotEncoder};
+pub use crate::log_state::catalog::{Catalog, checkpoint_path};
 
 // Errors.
 pub use crate::node::ensemble::{JOIN_INTERRUPTED, USE_ONE_NAME};

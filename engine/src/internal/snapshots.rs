@@ -2,7 +2,7 @@
 
 use crate::files::snapshot::inspect::inspect_all;
 use crate::recover::decide::choose_snapshot::SnapshotPlan;
-use crate::recover::decide::survey::survey;
+use crate::recover::decide::scan_result::scan_result;
 use crate::recover::read::found_dir;
 use crate::values::config::LogConfig;
 use crate::values::outcome::open_error::OpenError;
@@ -15,9 +15,9 @@ pub async fn plan_if_snapshot_unusable(
     part_dir: &Path,
 ) -> Result<Option<SnapshotPlan>, OpenError> {
     let config = LogConfig::default();
-    let found = found_dir::look(disk, part_dir, &config).await?;
+    let found = found_dir::read(disk, part_dir, &config).await?;
     if inspect_all(disk, part_dir, &found.catalog).await?.iter().all(|one| one.content.is_ok()) {
         return Ok(None);
     }
-    Ok(Some(survey(disk, part_dir, &config, &found).await?.plan))
+    Ok(Some(scan_result(disk, part_dir, &config, &found).await?.plan))
 }

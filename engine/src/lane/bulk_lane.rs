@@ -11,7 +11,6 @@
 //! example on a full disk, the lane removes the file, and only this snapshot is lost. A failed sync fences
 //! the directory, as everywhere.
 
-use crate::contents::log::Contents;
 use crate::files::snapshot::complete::SnapshotSummary;
 use crate::files::snapshot::inspect::inspect;
 use crate::files::snapshot::publish::{Prepared, prepare, publish};
@@ -24,6 +23,7 @@ use crate::lane::shared::received::is_ahead;
 use crate::lane::shared::snapshot_ops::{BulkOp, WriterId};
 use crate::lane::shared::snapshots::{EMPTY_SNAPSHOT_BYTES, check_is_newer};
 use crate::lane::shared::state::Shared;
+use crate::log_state::log::LogState;
 use crate::sync::oneshot::oneshot;
 use crate::values::error::{fences, reason};
 use crate::values::ids::{Leader, SnapshotId};
@@ -192,7 +192,7 @@ impl BulkLane {
         if self.space < bytes {
             let part = self.part(writer);
             let (id, len) = (part.id, part.len);
-            let (covered, replaces_log) = self.shared.contents.with(|log| {
+            let (covered, replaces_log) = self.shared.log_state.with(|log| {
                 (bytes_freed_after(log, id), is_ahead(id, log.last_written_epoch(), log.ends().end))
             });
             // A follower cannot append before it has this snapshot, so space for appends would not help it.
@@ -323,12 +323,12 @@ impl BulkLane {
 
     /// Waits until the current group of appends is durable, at most [`YIELD_MAX`].
     async fn yield_to_log(&self) {
-        let ends = self.shared.contents.view();
+        let ends = self.shared.log_state.view();
         if ends.durable_end >= ends.end {
             return;
         }
         let group = ends.end;
-        let mut durable = pin!(self.shared.contents.wait(|now| (now.durable_end >= group).then_some(())));
+        let mut durable = pin!(self.shared.log_state.wait(|now| (now.durable_end >= group).then_some(())));
         let mut timeout = self.shared.rt.sleep(YIELD_MAX);
         poll_fn(|context| match (durable.as_mut().poll(context), timeout.as_mut().poll(context)) {
             (Poll::Pending, Poll::Pending) => Poll::Pending,
@@ -339,7 +339,7 @@ impl BulkLane {
 }
 
 /// Bytes of the log that can be removed after this snapshot, but not already after an older one.
-fn bytes_freed_after(log: &Contents, id: SnapshotId) -> u64 {
+fn bytes_freed_after(log: &LogState, id: SnapshotId) -> u64 {
     let ends = log.ends();
     let from = log.snapshots().latest().map_or(ends.start, |older| older.end_offset.max(ends.start));
     log.bytes_between(from, id.end_offset)

@@ -9,15 +9,15 @@
 //! one nothing is removed, or to continue a removal that was interrupted before a restart. From then on it cleans every
 //! [`clean_every_ms`](crate::LogConfig::clean_every_ms).
 
-use crate::contents::catalog::checkpoint_path;
-use crate::contents::log::Contents;
-use crate::contents::removal::{Removed, age};
 use crate::files::snapshot::inspect::inspect;
 use crate::files::steps::{now_ms, remove_segment};
 use crate::lane::shared::cleaning::CleanOp;
 use crate::lane::shared::ops::{LogOp, MoveStartOp};
 use crate::lane::shared::state::Shared;
 use crate::lane::snapshot_reader::SnapshotReader;
+use crate::log_state::catalog::checkpoint_path;
+use crate::log_state::log::LogState;
+use crate::log_state::removal::{Removed, age};
 use crate::metrics::Metrics;
 use crate::sync::oneshot::oneshot;
 use crate::values::error::fences;
@@ -44,7 +44,7 @@ pub(crate) fn start_cleaning(shared: &Arc<Shared>) -> Result<(), LogError> {
 /// Starts the lane if there may be something to clean. To be called at open, and when the log has a new snapshot.
 pub(crate) fn start_cleaning_if_needed(shared: &Arc<Shared>) {
     if shared.config.clean_every_ms > 0
-        && (shared.snapshots.all().len() > 1 || shared.contents.with(Contents::has_segments_before_start))
+        && (shared.snapshots.all().len() > 1 || shared.log_state.with(LogState::has_segments_before_start))
     {
         // The failure is recorded and logged, and the next snapshot tries again.
         let _ = start_cleaning(shared);
@@ -162,7 +162,7 @@ impl CleaningLane {
             };
             self.remove_files().await?;
         }
-        Ok(self.shared.contents.view().start)
+        Ok(self.shared.log_state.view().start)
     }
 
     /// The snapshot before which everything can go: Kafka's rules for size and age.
@@ -174,12 +174,12 @@ impl CleaningLane {
         let damaged = shared.snapshots.damaged_newest();
         snapshots.extend(damaged.map(|id| (id, 0)));
         snapshots.sort_by_key(|(id, _)| age(*id));
-        let (start, committed, segments) = shared.contents.with(|contents| {
-            let segments = contents.segments().map(|segment| (segment.base, segment.bytes));
-            (contents.ends().start, contents.ends().committed(), segments.collect::<Vec<(Offset, u64)>>())
+        let (start, committed, segments) = shared.log_state.with(|log_state| {
+            let segments = log_state.segments().map(|segment| (segment.base, segment.bytes));
+            (log_state.ends().start, log_state.ends().committed(), segments.collect::<Vec<(Offset, u64)>>())
         });
         let mut found = None;
-        if shared.contents.with(Contents::has_segments_before_start) {
+        if shared.log_state.with(LogState::has_segments_before_start) {
             // An interrupted removal continues.
             found = snapshots.iter().map(|(id, _)| *id).find(|id| id.end_offset == start);
         }
@@ -209,7 +209,7 @@ impl CleaningLane {
                 None => continue,
             }
             // The log never starts at a snapshot of another history.
-            let epoch = shared.contents.with(|contents| contents.epochs().at(next.end_offset - 1));
+            let epoch = shared.log_state.with(|log_state| log_state.epochs().at(next.end_offset - 1));
             if epoch.is_none_or(|epoch| epoch == next.epoch) && (found.is_none() || damaged != Some(*next)) {
                 found = Some(*next);
             }
@@ -254,7 +254,7 @@ impl CleaningLane {
             Ok::<_, SnapshotError>(())
         };
         // Closing the log must not wait until a large snapshot is read.
-        let (mut read, mut closed) = (pin!(read), pin!(self.shared.contents.closed()));
+        let (mut read, mut closed) = (pin!(read), pin!(self.shared.log_state.closed()));
         poll_fn(|context| match closed.as_mut().poll(context) {
             Poll::Ready(_) => Poll::Ready(Err(self.shared.fenced_or(LogError::Closed))),
             Poll::Pending => read.as_mut().poll(context).map_err(LogError::UnusableSnapshot),
@@ -285,7 +285,7 @@ impl CleaningLane {
         if self.left.segments.is_empty() && self.left.snapshots.is_empty() {
             return Ok(());
         }
-        let start = self.shared.contents.view().start;
+        let start = self.shared.log_state.view().start;
         let Some(id) = self.shared.snapshots.latest().filter(|id| id.end_offset >= start) else {
             return Ok(());
         };
@@ -303,7 +303,7 @@ impl CleaningLane {
         // Their open files would keep the space.
         self.shared.close_removed_files();
         removed?;
-        let start = self.shared.contents.view().start;
+        let start = self.shared.log_state.view().start;
         let span = tracing::Span::current();
         span.record("start", start.0).record("segments", segments).record("snapshots", snapshots);
         tracing::info!(target: target!(), %start, segments, snapshots, "old records removed");

@@ -6,15 +6,15 @@
 //! - `cleaning_lane` removes old records and snapshots.
 //! - `snapshot_reader` has one lane for each reader.
 //!
-//! They lock what is in `shared`: a queue first, then the contents or the failed appends. No lock is held during I/O.
+//! They lock what is in `shared`: a queue first, then the log's state or the failed appends. No lock is held during I/O.
 //!
 //! Each writing lane keeps its directory open, so a sync of the directory needs no new file handle.
 
 pub(crate) mod bulk_lane;
 pub(crate) mod cleaning_lane;
+pub(crate) mod commit_delay;
 pub(crate) mod log_lane;
 pub(crate) mod pace;
-pub(crate) mod patience;
 pub(crate) mod read_ahead;
 pub(crate) mod read_lane;
 pub(crate) mod serving_lane;

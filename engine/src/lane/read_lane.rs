@@ -1,18 +1,18 @@
 //! The read lane: positional reads of batches that are not in memory any more. Reads that wait at the same time run together, up to a limit for their bytes.
 //!
-//! It takes the place of an offset from the contents of the log, reads without a lock, and then looks at the generation:
+//! It takes the place of an offset from the log's state, reads without a lock, and then looks at the generation:
 //! if records were removed in the meantime, the bytes may belong to two histories, and it reads again.
 //!
 //! A few segment files stay open, and more for the callers that read the page cache themselves (`log/cached_read.rs`). A file belongs
 //! to a segment's identity, not to its name.
 
-use crate::contents::log::{Placed, SegmentId};
 use crate::files::open_files::{OpenFiles, Readers};
 use crate::files::read_groups::serve_all;
 use crate::files::segment_walk::Walk;
 use crate::lane::read_ahead::ReadAhead;
 use crate::lane::shared::ops::ReadOp;
 use crate::lane::shared::state::Shared;
+use crate::log_state::log::{Placed, SegmentId};
 use crate::values::outcome::log_error::LogError;
 use crate::values::outcome::read::{Fetched, Wanted};
 use kraftlog_codecs::names;
@@ -60,7 +60,7 @@ impl Drop for ReadLane {
 
 impl ReadLane {
     fn planned_bytes(&self, wanted: Wanted) -> usize {
-        let placed = self.shared.contents.with(|contents| contents.place(wanted.from));
+        let placed = self.shared.log_state.with(|state| state.place(wanted.from));
         placed.map_or(0, |placed| Walk::planned_bytes(&placed, placed.floor.position, wanted.bytes_max))
     }
 
@@ -90,8 +90,8 @@ impl ReadLane {
         loop {
             let (ends, end_in_files, placed) = self
                 .shared
-                .contents
-                .with(|contents| (contents.ends(), contents.end_in_files(), contents.place(wanted.from)));
+                .log_state
+                .with(|state| (state.ends(), state.end_in_files(), state.place(wanted.from)));
             if wanted.from == ends.end {
                 // The log ended later at the time of the call.
                 return Ok(Fetched::nothing(wanted.from));
@@ -109,7 +109,7 @@ impl ReadLane {
                 return Ok(Fetched::nothing(wanted.from));
             }
             let read = self.read(wanted, &placed).await;
-            if self.shared.contents.view().generation == wanted.generation {
+            if self.shared.log_state.view().generation == wanted.generation {
                 return read;
             }
         }

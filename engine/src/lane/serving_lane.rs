@@ -6,12 +6,12 @@
 //!
 //! The lane does not check the bytes. The follower has to check the complete file in any case.
 
-use crate::contents::catalog::checkpoint_path;
 use crate::files::open_files::{OpenFiles, Readers};
 use crate::files::read_groups::serve_all;
 use crate::lane::shared::snapshot_ops::ServeOp;
 use crate::lane::shared::snapshots::FileId;
 use crate::lane::shared::state::Shared;
+use crate::log_state::catalog::checkpoint_path;
 use crate::values::snapshot::error::SnapshotError;
 use bytes::{Bytes, BytesMut};
 use kraftlog_io::{Disk, IoError, IoErrorKind, Op};

@@ -11,11 +11,11 @@
 //! lists it again if its header and footer are valid. A damaged zero checkpoint stays listed, because a replay must not begin
 //! without the bootstrap records.
 
-use crate::contents::catalog::checkpoint_path;
 use crate::files::snapshot::batches::{BATCHES_AHEAD, Batches, Next, SnapshotBatch};
 use crate::files::snapshot::complete::SnapshotSummary;
 use crate::lane::shared::snapshots::FileId;
 use crate::lane::shared::state::Shared;
+use crate::log_state::catalog::checkpoint_path;
 use crate::sync::ending::Ending;
 use crate::values::ids::SnapshotId;
 use crate::values::snapshot::error::SnapshotError;

@@ -43,7 +43,7 @@ impl LoaderLane {
     /// Publishes images until an error, the close of the log, or the end of `wanted`.
     pub(super) async fn run(self: Arc<Self>, wanted: impl Future) {
         // This wait ends with the log, also during a pause or a long load.
-        let closed = self.log.shared().contents.closed();
+        let closed = self.log.shared().log_state.closed();
         let (wanted, closed, timer) = (pin!(wanted), pin!(closed), pin!(self.watch_the_time()));
         let losses = pin!(snapshots::replace_lost(&self.log, &self.published));
         let beside = select(select(wanted, closed), select(timer, losses));
@@ -239,7 +239,7 @@ impl LoaderLane {
     fn publish(&self, state: &State, may_rest: bool) -> Image {
         let end = snapshots::id_of(state.image()).end_offset;
         let voters =
-            self.log.shared().contents.with(|contents| contents.control().voters_before(end).cloned());
+            self.log.shared().log_state.with(|log_state| log_state.control().voters_before(end).cloned());
         let (earlier, old) = self.published.change(|published| {
             published.voters = voters.map(Arc::new);
             published.may_rest = may_rest;

@@ -93,7 +93,7 @@ impl Loader {
     /// # Errors
     /// Why the loader has stopped before.
     pub async fn caught_up(&self) -> Result<Image, LoadError> {
-        let (told, stopped) = (self.log.shared().contents.wait(|_| self.goal()), self.wait(|_| false));
+        let (told, stopped) = (self.log.shared().log_state.wait(|_| self.goal()), self.wait(|_| false));
         let goal = match select(pin!(told), pin!(stopped)).await {
             Either::Left((goal, _)) => self.log.shared().ending.explain(goal).await?,
             Either::Right((stopped, _)) => return stopped.map(|published| published.image),
@@ -231,7 +231,7 @@ impl Loader {
 
     /// The offset at which the loader has caught up.
     fn goal(&self) -> Option<Offset> {
-        self.log.shared().contents.with(|contents| contents.first_high_watermark)
+        self.log.shared().log_state.with(|state| state.first_high_watermark)
     }
 
     /// Waits for the records that were committed while the loader rested, unless it has stopped.

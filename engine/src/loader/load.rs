@@ -4,10 +4,10 @@
 use super::error::LoadError;
 use super::published::Published;
 use super::state::State;
-use crate::contents::catalog::checkpoint_path;
 use crate::files::snapshot::in_order::{InOrder, Outline};
 use crate::lane::shared::snapshots::FileId;
 use crate::lane::shared::state::Shared;
+use crate::log_state::catalog::checkpoint_path;
 use crate::sync::observed::Observed;
 use crate::sync::oneshot::{Receiver, oneshot};
 use crate::values::ids::{Offset, SnapshotId};

@@ -11,11 +11,11 @@
 use super::error::LoadError;
 use super::published::Published;
 use super::snapshot_pause::SnapshotPause;
-use crate::contents::marks::Mark;
 use crate::lane::shared::snapshots::check_is_newer;
 use crate::log::handle::MetadataLog;
 use crate::log::replay::ReplayBatch;
 use crate::log::snapshot::write::{Frozen, SnapshotWriter};
+use crate::log_state::marks::Mark;
 use crate::sync::observed::Observed;
 use crate::sync::oneshot::{Receiver, oneshot};
 use crate::values::error::reason;

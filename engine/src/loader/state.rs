@@ -2,8 +2,8 @@
 
 use super::error::LoadError;
 use crate::bootstrap::{HistoryError, ReplayedState};
-use crate::contents::marks::Mark;
 use crate::log::replay::Replayed;
+use crate::log_state::marks::Mark;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::outcome::log_error::LogError;
 use kraftlog_codecs::metadata::MetadataRecord;

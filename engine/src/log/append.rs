@@ -11,7 +11,7 @@ use crate::log::handle::MetadataLog;
 use crate::log::leader_batch::LeaderBatch;
 use crate::log::ticket::Ticket;
 use crate::sync::blocking::block_on;
-use crate::sync::budget::Share;
+use crate::sync::semaphore::Permit;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::append::{AppendError, Appended};
 use crate::values::outcome::election_error::ElectionError;
@@ -55,8 +55,8 @@ impl MetadataLog {
     pub fn append_as_leader(&self, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, AppendError> {
         let leader = self.as_leader(epoch);
         let mut batch = self.check_leader_batch(batch)?;
-        let share = self.take_share(batch.bytes.len())?;
-        self.queue_as_leader(share, leader, &mut batch, |_| Ok(()))
+        let permit = self.take_permit(batch.bytes.len())?;
+        self.queue_as_leader(permit, leader, &mut batch, |_| Ok(()))
     }
 
     /// Builds one batch of encoded metadata records, with the time of the runtime's clock, and appends it as
@@ -72,8 +72,8 @@ impl MetadataLog {
     ) -> Result<Ticket, AppendError> {
         let leader = self.as_leader(epoch);
         let mut batch = self.build(epoch, records)?;
-        let share = self.take_share(batch.bytes.len())?;
-        self.queue_as_leader(share, leader, &mut batch, |_| Ok(()))
+        let permit = self.take_permit(batch.bytes.len())?;
+        self.queue_as_leader(permit, leader, &mut batch, |_| Ok(()))
     }
 
     /// As [`append_records`](MetadataLog::append_records), but waits for space in the queue instead of failing with
@@ -184,8 +184,8 @@ impl MetadataLog {
         allow: impl FnOnce(&Order) -> Result<(), E>,
     ) -> Result<Ticket, E> {
         let build = || self.build(leader.epoch, records);
-        let (mut batch, share) = self.shared().budget.build_and_take(build).await?;
-        self.queue_as_leader(share, leader, &mut batch, allow)
+        let (mut batch, permit) = self.shared().budget.build_and_take(build).await?;
+        self.queue_as_leader(permit, leader, &mut batch, allow)
     }
 
     /// To be called first, before the call waits for anything.
@@ -224,8 +224,8 @@ impl MetadataLog {
     /// Appends the first batch of an epoch.
     pub(crate) fn append_first(&self, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, ElectionError> {
         let mut batch = self.check_leader_batch(batch)?;
-        let share = self.take_share(batch.bytes.len())?;
-        self.queue_as_leader(share, self.as_leader(epoch), &mut batch, |order| match order.leading {
+        let permit = self.take_permit(batch.bytes.len())?;
+        self.queue_as_leader(permit, self.as_leader(epoch), &mut batch, |order| match order.leading {
             Some(leading) if leading.start != order.next => {
                 Err(ElectionError::NotFirst { epoch, start: leading.start, end: order.next })
             }
@@ -235,12 +235,12 @@ impl MetadataLog {
 
     pub(super) fn queue_as_leader<E: From<AppendError>>(
         &self,
-        share: Share,
+        permit: Permit,
         leader: AsLeader,
         batch: &mut LeaderBatch,
         allow: impl FnOnce(&Order) -> Result<(), E>,
     ) -> Result<Ticket, E> {
-        self.enqueue(share, |tail| leader.push(tail, batch, allow))
+        self.enqueue(permit, |tail| leader.push(tail, batch, allow))
     }
 
     /// Queues one batch at the offset that the caller assigned, for callers that number records themselves and decide
@@ -254,10 +254,10 @@ impl MetadataLog {
     pub fn append_at(&self, base: Offset, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, AppendError> {
         let known = self.shared().failures_received.now();
         let mut batch = self.check_leader_batch(batch)?;
-        let share = self.take_share(batch.bytes.len())?;
-        self.enqueue(share, |tail| {
+        let permit = self.take_permit(batch.bytes.len())?;
+        self.enqueue(permit, |tail| {
             let order = &*tail.order;
-            check_place(order.next, order.last_epoch, base, epoch)?;
+            check_continues(order.next, order.last_epoch, base, epoch)?;
             if self.shared().config.is_alone && epoch > order.last_epoch {
                 return Err(AppendError::Alone);
             }
@@ -271,7 +271,7 @@ impl MetadataLog {
         })
     }
 
-    pub(crate) fn take_share(&self, bytes: usize) -> Result<Share, AppendError> {
+    pub(crate) fn take_permit(&self, bytes: usize) -> Result<Permit, AppendError> {
         let budget = &self.shared().budget;
         budget
             .try_take(bytes)
@@ -290,7 +290,12 @@ impl MetadataLog {
 }
 
 /// Whether a batch of `epoch` at the offset `base` continues a log that ends at `end` in the epoch `last`.
-pub(super) fn check_place(end: Offset, last: Epoch, base: Offset, epoch: Epoch) -> Result<(), AppendError> {
+pub(super) fn check_continues(
+    end: Offset,
+    last: Epoch,
+    base: Offset,
+    epoch: Epoch,
+) -> Result<(), AppendError> {
     match base.cmp(&end) {
         std::cmp::Ordering::Greater => Err(AppendError::Gap { given: base, end }),
         std::cmp::Ordering::Less => Err(AppendError::Overlap { given: base, end }),

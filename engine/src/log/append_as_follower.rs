@@ -1,10 +1,10 @@
 //! The append of a follower: batches with the offsets and epochs that the leader has given them.
 
-use crate::contents::checked::{BatchSummary, Reading};
-use crate::log::append::check_place;
+use crate::log::append::check_continues;
 use crate::log::handle::MetadataLog;
 use crate::log::leader_batch::check_fits_segment;
 use crate::log::ticket::Ticket;
+use crate::log_state::checked::{BatchSummary, Reading};
 use crate::values::config::SEGMENT_BYTES_MAX;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::append::AppendError;
@@ -92,11 +92,11 @@ impl MetadataLog {
             return Ok(FollowerAppend::Skipped);
         };
         check_fits_segment(len, SEGMENT_BYTES_MAX)?;
-        let share = self.take_share(len)?;
+        let permit = self.take_permit(len)?;
         // A copy, because the caller's buffer may be much larger, and the log keeps recent batches in memory.
         let bytes = bytes[..len].to_vec();
         let has_node_id = self.shared().config.node_id.is_some();
-        let queued = self.enqueue(share, |tail| {
+        let queued = self.enqueue(permit, |tail| {
             let order = &mut *tail.order;
             if let Some(leading) = order.leading
                 && leading.epoch >= epoch
@@ -106,13 +106,13 @@ impl MetadataLog {
             if !order.has_recorded(epoch, has_node_id) {
                 return Err(AppendError::NotFollowing { epoch, recorded: order.epoch_for(epoch) }.into());
             }
-            let last_epoch = self.shared().contents.with(|contents| {
+            let last_epoch = self.shared().log_state.with(|state| {
                 // An epoch that was begun and has no batch ends with the next leader.
-                let empty = contents.empty_epoch().filter(|_| contents.ends().end == order.next);
+                let empty = state.empty_epoch().filter(|_| state.ends().end == order.next);
                 let has_ended = order.leading.is_none() && empty == Some(order.last_epoch);
-                if has_ended { contents.last_written_epoch() } else { order.last_epoch }
+                if has_ended { state.last_written_epoch() } else { order.last_epoch }
             });
-            check_place(order.next, last_epoch, base, first_epoch)?;
+            check_continues(order.next, last_epoch, base, first_epoch)?;
             // Another leader has replaced the last records since the request, and the log ends at the same offset again.
             if let Some(Answered { asked, .. }) = answered
                 && asked.end_offset == order.next
@@ -163,7 +163,7 @@ fn check_follower_batches(
         let summary = BatchSummary::check(&batch, position, reading)?;
         position += header.size();
         if let Some(last) = found.last() {
-            check_place(last.next(), last.epoch(), summary.base(), summary.epoch())?;
+            check_continues(last.next(), last.epoch(), summary.base(), summary.epoch())?;
         }
         found.push(summary);
     }

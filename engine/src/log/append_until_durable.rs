@@ -36,9 +36,9 @@ impl MetadataLog {
         leader: AsLeader,
         build: impl FnOnce() -> Result<LeaderBatch, AppendError>,
     ) -> Result<Appended, AppendError> {
-        let (mut batch, share) = self.shared().budget.build_and_take(build).await?;
+        let (mut batch, permit) = self.shared().budget.build_and_take(build).await?;
         let (ticket, lane) =
-            self.enqueue_and_borrow(share, |tail| leader.push(tail, &mut batch, |_| Ok(())))?;
+            self.enqueue_and_borrow(permit, |tail| leader.push(tail, &mut batch, |_| Ok(())))?;
 
         if let Some(mut lane) = lane {
             match AssertUnwindSafe(lane.get().serve_borrower()).catch_unwind().await {

@@ -3,9 +3,9 @@
 //! It uses only a file that the read lane has open, and follows the rules of that lane. It reports no error: whatever it cannot answer,
 //! the lane reads again.
 
-use crate::contents::log::{Contents, Placed};
 use crate::files::segment_walk::Walk;
 use crate::lane::shared::state::Shared;
+use crate::log_state::log::{LogState, Placed};
 use crate::values::outcome::read::{Fetched, Wanted};
 use std::cell::Cell;
 use std::future::poll_fn;
@@ -29,12 +29,12 @@ pub(super) struct CachedRead {
 
 impl CachedRead {
     /// `None` if this read is for the lane.
-    pub(super) fn plan(contents: &Contents, wanted: Wanted) -> Option<CachedRead> {
-        let wanted = Wanted { limit: wanted.limit.min(contents.end_in_files()), ..wanted };
+    pub(super) fn plan(state: &LogState, wanted: Wanted) -> Option<CachedRead> {
+        let wanted = Wanted { limit: wanted.limit.min(state.end_in_files()), ..wanted };
         if !wanted.is_small() || wanted.from >= wanted.limit {
             return None;
         }
-        Some(CachedRead { wanted, placed: contents.place(wanted.from)? })
+        Some(CachedRead { wanted, placed: state.place(wanted.from)? })
     }
 
     /// `None` if the lane has to read.
@@ -46,7 +46,7 @@ impl CachedRead {
         yield_if_due(fetched.bytes.len()).await;
 
         // If records were removed meanwhile, the bytes may belong to two histories.
-        (shared.contents.view().generation == wanted.generation).then_some(fetched)
+        (shared.log_state.view().generation == wanted.generation).then_some(fetched)
     }
 }
 

@@ -9,7 +9,7 @@ impl MetadataLog {
     /// Everything below is known to be committed, and is never truncated. Unlike the [high watermark](MetadataLog::high_watermark), this
     /// includes what the log has recorded before a restart.
     pub fn committed_end(&self) -> Offset {
-        self.shared().contents.with(|contents| contents.lowest_end())
+        self.shared().log_state.with(|state| state.lowest_end())
     }
 
     /// Records [`committed_end`](MetadataLog::committed_end) now. Otherwise the log does so at close, and about a second after an append.

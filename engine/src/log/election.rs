@@ -1,7 +1,7 @@
-//! The election of this node, and its answer to a candidate. The rules are in `contents/vote.rs`; `lane/log_lane/vote.rs` applies them and writes the file.
+//! The election of this node, and its answer to a candidate. The rules are in `log_state/vote.rs`; `lane/log_lane/vote.rs` applies them and writes the file.
 
-use crate::contents::vote::VoteChange;
 use crate::log::handle::MetadataLog;
+use crate::log_state::vote::VoteChange;
 use crate::values::election::Election;
 use crate::values::ids::Epoch;
 use crate::values::outcome::election_error::ElectionError;
@@ -15,7 +15,7 @@ impl MetadataLog {
         let shared = self.shared();
         shared
             .log_queue
-            .with(|order, _| shared.contents.with(|contents| order.election(shared.config.node_id, contents)))
+            .with(|order, _| shared.log_state.with(|state| order.election(shared.config.node_id, state)))
     }
 
     /// True if the node is in a newer epoch, or is storing one.

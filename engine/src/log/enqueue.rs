@@ -1,7 +1,6 @@
 //! The step in which an append gets its offsets and its place in the queue. It runs under the lock of the queue, so the order of
 //! the calls is the order in the log. Base offset and leader epoch are not covered by the CRC, and are patched in place.
 
-use crate::contents::checked::BatchSummary;
 use crate::lane::shared::answer::{Answer, Outcomes};
 use crate::lane::shared::appends::{AppendOp, FirstCall, Kind};
 use crate::lane::shared::ops::LogOp;
@@ -11,7 +10,8 @@ use crate::lane::shared::state::{BorrowedLane, Shared};
 use crate::log::handle::MetadataLog;
 use crate::log::leader_batch::LeaderBatch;
 use crate::log::ticket::Ticket;
-use crate::sync::budget::Share;
+use crate::log_state::checked::BatchSummary;
+use crate::sync::semaphore::Permit;
 use crate::values::error::QueueClosed;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::append::{AppendError, Appended};
@@ -25,7 +25,7 @@ pub(super) struct Tail<'a> {
     waiting: &'a mut VecDeque<LogOp>,
     shared: &'a Shared,
     /// The queue takes its bytes. After a refusal, the caller gives them back.
-    share: &'a mut Share,
+    permit: &'a mut Permit,
     /// The caller blocks its thread.
     blocks: bool,
 }
@@ -44,13 +44,13 @@ impl MetadataLog {
     #[inline]
     pub(super) fn enqueue<R, E: From<AppendError>>(
         &self,
-        mut share: Share,
+        mut permit: Permit,
         push: impl FnOnce(&mut Tail<'_>) -> Result<R, E>,
     ) -> Result<R, E> {
-        let (shared, share) = (&**self.shared(), &mut share);
+        let (shared, permit) = (&**self.shared(), &mut permit);
         let pushed = shared
             .log_queue
-            .change(|order, waiting| Tail { order, waiting, shared, share, blocks: false }.run(push));
+            .change(|order, waiting| Tail { order, waiting, shared, permit, blocks: false }.run(push));
         pushed.map_err(|refused| refused.0)
     }
 
@@ -58,12 +58,12 @@ impl MetadataLog {
     /// serve the queue.
     pub(super) fn enqueue_and_borrow(
         &self,
-        mut share: Share,
+        mut permit: Permit,
         push: impl FnOnce(&mut Tail<'_>) -> Result<Ticket, AppendError>,
     ) -> Result<(Ticket, Option<BorrowedLane<'_>>), AppendError> {
-        let (shared, share) = (&**self.shared(), &mut share);
+        let (shared, permit) = (&**self.shared(), &mut permit);
         let pushed = shared.log_queue.change_and_borrow(|order, waiting| {
-            Tail { order, waiting, shared, share, blocks: true }.run(push)
+            Tail { order, waiting, shared, permit, blocks: true }.run(push)
         });
         pushed.map_err(|refused| refused.0)
     }
@@ -86,7 +86,7 @@ impl Tail<'_> {
         if let Some(LogOp::Append(open)) = self.waiting.back_mut()
             && open.takes_batch(summary)
         {
-            open.add_batch(self.share, bytes, summary.clone());
+            open.add_batch(self.permit, bytes, summary.clone());
             return Ok(Ticket::new(appended, open.last_ticket()));
         }
 
@@ -122,7 +122,7 @@ impl Tail<'_> {
         if let Some(LogOp::Append(open)) = self.waiting.back_mut()
             && open.takes_records(&records, appended, &self.shared.config)
         {
-            open.add_records(self.share, records);
+            open.add_records(self.permit, records);
         } else {
             let call = self.first_call(appended, data_end_before);
             self.waiting.push_back(LogOp::Append(AppendOp::with_shared_batch(call, records)));
@@ -159,13 +159,13 @@ impl Tail<'_> {
             outcomes: Outcomes::new(),
             ending: Arc::clone(&shared.ending),
             rt: Arc::clone(&shared.rt),
-            log: shared.contents.identity(),
+            log: shared.log_state.identity(),
         });
 
         FirstCall {
             appended,
             data_end_before,
-            share: self.share.take(),
+            permit: self.permit.take(),
             time: shared.rt.monotonic(),
             blocks: self.blocks,
             answer,

@@ -1,9 +1,9 @@
 //! How a leadership begins, its first batch, and how it ends.
 
-use crate::contents::vote::VoteChange;
 use crate::lane::shared::ops::{BeginEpochOp, LogOp};
 use crate::log::handle::MetadataLog;
 use crate::log::ticket::Ticket;
+use crate::log_state::vote::VoteChange;
 use crate::sync::blocking::block_on;
 use crate::sync::oneshot::oneshot;
 use crate::values::ids::{Epoch, NodeId, Voter};
@@ -43,8 +43,8 @@ impl MetadataLog {
         // Also checked before anything is recorded: a node that may not lead must stay able to vote, and to follow the real leader.
         self.check_epoch_is_free(epoch)?;
         self.shared()
-            .contents
-            .with(|contents| contents.control().epoch_start(leader).map(drop))
+            .log_state
+            .with(|state| state.control().epoch_start(leader).map(drop))
             .map_err(ElectionError::from)?;
         self.change_vote(epoch, VoteChange::Lead(given)).await.map(drop)?;
 
@@ -97,7 +97,7 @@ impl MetadataLog {
         }
 
         self.shared().log_queue.with(|order, _| order.end_leadership());
-        self.shared().contents.wake_all();
+        self.shared().log_state.wake_all();
         self.shared().report_role();
     }
 
@@ -151,7 +151,7 @@ impl MetadataLog {
             return Err(ElectionError::OtherNode { given, own });
         }
 
-        let start = self.shared().contents.with(|contents| contents.control().epoch_start(leader))?;
+        let start = self.shared().log_state.with(|state| state.control().epoch_start(leader))?;
         let granting: Vec<i32> = granting.iter().map(|node| node.0).collect();
         self.append_first(epoch, self.control_batch(epoch, start.records(&granting))?)
     }

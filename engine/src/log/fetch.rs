@@ -1,12 +1,12 @@
 //! Replication in two calls: what a leader answers to a fetch, and what a follower does with the answer.
 
-use crate::contents::log::Contents;
 use crate::lane::shared::ops::{Asked, TruncateTo};
 use crate::lane::shared::received::{Belongs, check_received};
 use crate::log::append_as_follower::{Answered, FollowerAppend};
 use crate::log::handle::MetadataLog;
 use crate::log::snapshot::receive::SnapshotReceiver;
 use crate::log::ticket::Ticket;
+use crate::log_state::log::LogState;
 use crate::values::ids::{Leader, Offset, SnapshotId};
 use crate::values::outcome::append::AppendError;
 use crate::values::outcome::log_error::LogError;
@@ -115,11 +115,11 @@ impl MetadataLog {
         isolation: Isolation,
         bytes_max: usize,
     ) -> Result<FetchAnswer, LogError> {
-        let contents = &self.shared().contents;
+        let state = &self.shared().log_state;
         loop {
             self.shared().check_open()?;
             let (generation, validity) =
-                contents.with(|contents| (contents.ends().generation, validate_fetch(contents, asked)));
+                state.with(|state| (state.ends().generation, validate_fetch(state, asked)));
             match validity? {
                 Validity::Valid => {}
                 Validity::Diverging(end) => return Ok(FetchAnswer::Diverging(end)),
@@ -128,7 +128,7 @@ impl MetadataLog {
             let read = self.read(asked.end_offset, isolation, bytes_max).await;
             let high_watermark = self.leaders_high_watermark();
             // If records were removed since the check, then check, records, and high watermark may be of different histories.
-            if contents.with(|contents| contents.ends().generation) == generation {
+            if state.with(|state| state.ends().generation) == generation {
                 return Ok(FetchAnswer::Records { bytes: read?.bytes, high_watermark });
             }
         }
@@ -137,10 +137,10 @@ impl MetadataLog {
     /// The high watermark that followers may be told. A Kafka follower stops if it gets a lower one than before.
     pub(crate) fn leaders_high_watermark(&self) -> Offset {
         self.shared().log_queue.with(|order, _| {
-            let (high_watermark, newest) = self.shared().contents.with(|contents| {
+            let (high_watermark, newest) = self.shared().log_state.with(|state| {
                 (
-                    contents.ends().high_watermark,
-                    contents.epochs().entries().last().map(|newest| Offset(newest.start_offset)),
+                    state.ends().high_watermark,
+                    state.epochs().entries().last().map(|newest| Offset(newest.start_offset)),
                 )
             });
             // A log that has begun no epoch, or does not lead any more, has only its records to go by.
@@ -181,9 +181,9 @@ impl MetadataLog {
                 }
                 self.check_is_no_leader()?;
                 self.check_follows(leader)?;
-                self.shared().contents.change(|contents| {
-                    if contents.position() == position {
-                        contents.quorum_committed(high_watermark, position.end_offset);
+                self.shared().log_state.change(|state| {
+                    if state.position() == position {
+                        state.quorum_committed(high_watermark, position.end_offset);
                     }
                 });
                 Ok(FetchOutcome::Nothing)
@@ -204,7 +204,7 @@ impl MetadataLog {
                     Ok(Belongs::InLog) | Err(SnapshotError::AlreadyKnown { .. }) => {
                         // A log without a node id need not call `follow`. It would ask with its empty epoch again.
                         if id.end_offset > Offset::ZERO
-                            && self.shared().contents.with(Contents::empty_epoch).is_some()
+                            && self.shared().log_state.with(LogState::empty_epoch).is_some()
                         {
                             self.truncate(TruncateTo::Offset(position.end_offset), asked).await?;
                         }
@@ -234,8 +234,8 @@ impl MetadataLog {
 }
 
 /// What a follower needs whose log ends at `asked`.
-pub(crate) fn validate_fetch(contents: &Contents, asked: EpochEnd) -> Result<Validity, LogError> {
-    let (extent, offset) = (contents.extent(), asked.end_offset);
+pub(crate) fn validate_fetch(state: &LogState, asked: EpochEnd) -> Result<Validity, LogError> {
+    let (extent, offset) = (state.extent(), asked.end_offset);
     match extent.latest_snapshot {
         Some(id) if offset == Offset::ZERO && id.end_offset > Offset::ZERO => Ok(Validity::Snapshot(id)),
         // The logs differ before the start of this one, so its records must not continue the other.
@@ -246,6 +246,6 @@ pub(crate) fn validate_fetch(contents: &Contents, asked: EpochEnd) -> Result<Val
                 end: extent.end,
             })
         }
-        _ => Ok(contents.epochs().validate(offset, asked.epoch, extent)),
+        _ => Ok(state.epochs().validate(offset, asked.epoch, extent)),
     }
 }

@@ -1,10 +1,10 @@
 //! The handle of an open log: its offsets, epochs, and voters. The operations are in the other files of `log/`.
 
-use crate::contents::catalog::checkpoint_path;
-use crate::contents::log::{Contents, Ends};
-use crate::contents::watch::Watch;
 use crate::files::dir::DirInUse;
 use crate::lane::shared::state::Shared;
+use crate::log_state::catalog::checkpoint_path;
+use crate::log_state::log::{Ends, LogState};
+use crate::log_state::watch::Watch;
 use crate::metrics::Metrics;
 use crate::sync::OnceLock;
 use crate::sync::oneshot::Receiver;
@@ -306,12 +306,12 @@ impl MetadataLog {
 
     /// All offsets of the log at one moment.
     pub fn ends(&self) -> Ends {
-        self.shared().contents.view()
+        self.shared().log_state.view()
     }
 
     /// Waits for changes of the offsets.
     pub fn watch(&self) -> Watch {
-        Watch::new(Arc::clone(&self.shared().contents))
+        Watch::new(Arc::clone(&self.shared().log_state))
     }
 
     /// Counters since open.
@@ -327,11 +327,11 @@ impl MetadataLog {
     /// What is committed is never truncated, also not after a restart. So use the leader's value only if its log is equal up to
     /// the end of this one. [`apply_fetch`](MetadataLog::apply_fetch) takes care of it.
     pub fn update_high_watermark(&self, offset: Offset) -> Offset {
-        self.shared().contents.change(|contents| {
+        self.shared().log_state.change(|state| {
             // No other node has the records of a log that is alone.
-            let end = if contents.is_alone { contents.ends().durable_end } else { contents.ends().end };
-            contents.quorum_committed(offset.min(end), end);
-            contents.ends().high_watermark
+            let end = if state.is_alone { state.ends().durable_end } else { state.ends().end };
+            state.quorum_committed(offset.min(end), end);
+            state.ends().high_watermark
         })
     }
 
@@ -356,45 +356,43 @@ impl MetadataLog {
     /// The last epoch and the end of the log. Appends that are still queued are not included, but records whose sync runs or
     /// has failed may be. For a Fetch request, use [`durable_position`](MetadataLog::durable_position).
     pub fn position(&self) -> EpochEnd {
-        self.shared().contents.with(Contents::position)
+        self.shared().log_state.with(LogState::position)
     }
 
     /// The durable end and the last epoch before it, which a Fetch request contains: the leader counts everything below as stored
     /// here. It equals [`position`](MetadataLog::position) when all appends are durable.
     pub fn durable_position(&self) -> EpochEnd {
-        self.shared().contents.with(Contents::durable_position)
+        self.shared().log_state.with(LogState::durable_position)
     }
 
     /// The leader epoch in which the record at `offset` was written. `None` if the log does not have it any more, or not
     /// yet.
     pub fn epoch_at(&self, offset: Offset) -> Option<Epoch> {
-        self.shared().contents.with(|contents| {
-            let is_there = offset < contents.ends().end;
-            contents.epochs().at(offset).filter(|_| is_there)
+        self.shared().log_state.with(|state| {
+            let is_there = offset < state.ends().end;
+            state.epochs().at(offset).filter(|_| is_there)
         })
     }
 
     /// Where `epoch` ends in this log.
     pub fn end_offset_for_epoch(&self, epoch: Epoch) -> EpochEnd {
-        self.shared().contents.with(|contents| contents.epochs().end_offset_for(epoch, contents.extent()))
+        self.shared().log_state.with(|state| state.epochs().end_offset_for(epoch, state.extent()))
     }
 
     /// Whether another log that ends at `offset` in `epoch` is a prefix of this one.
     pub fn validate(&self, offset: Offset, epoch: Epoch) -> Validity {
-        self.shared().contents.with(|contents| contents.epochs().validate(offset, epoch, contents.extent()))
+        self.shared().log_state.with(|state| state.epochs().validate(offset, epoch, state.extent()))
     }
 
     /// The voter set in force now, including uncommitted records. The configured static voters, if neither log nor
     /// snapshot has one.
     pub fn voters(&self) -> Option<VoterSet> {
-        self.shared()
-            .contents
-            .with(|contents| contents.control().last_voters().map(|(_, voters)| voters.clone()))
+        self.shared().log_state.with(|state| state.control().last_voters().map(|(_, voters)| voters.clone()))
     }
 
     /// The kraft.version in force now, including uncommitted records.
     pub fn kraft_version(&self) -> i16 {
-        self.shared().contents.with(|contents| contents.control().last_kraft_version())
+        self.shared().log_state.with(|state| state.control().last_kraft_version())
     }
 
     /// The voter set in force after the record at `offset`, including uncommitted records; `None` if neither log nor
@@ -404,6 +402,6 @@ impl MetadataLog {
     /// # Errors
     /// [`ControlFault::NotReadYet`] at or above the log end; [`voters`](MetadataLog::voters) returns the newest set.
     pub fn voters_at(&self, offset: Offset) -> Result<Option<VoterSet>, ControlFault> {
-        self.shared().contents.with(|contents| Ok(contents.control().voters_at(offset)?.cloned()))
+        self.shared().log_state.with(|state| Ok(state.control().voters_at(offset)?.cloned()))
     }
 }

@@ -1,6 +1,6 @@
 //! Builds and checks a batch that this node writes, on the caller's thread. `enqueue.rs` gives it its place in the log.
 
-use crate::contents::checked::{BatchSummary, Reading};
+use crate::log_state::checked::{BatchSummary, Reading};
 use crate::values::config::LogConfig;
 use crate::values::ids::Epoch;
 use crate::values::outcome::append::AppendError;

@@ -1,11 +1,11 @@
 //! The steps that a `Leadership` needs of its log: whether it lasts, and its replicas.
 
-use crate::contents::log::{Contents, Ends};
-use crate::contents::replicas::{Moment, Replicas, voter_of};
 use crate::log::fetch::{FetchAnswer, validate_fetch};
 use crate::log::handle::MetadataLog;
 use crate::log::leader_batch::LeaderBatch;
-use crate::sync::budget::Share;
+use crate::log_state::log::{Ends, LogState};
+use crate::log_state::replicas::{Moment, Replicas, voter_of};
+use crate::sync::semaphore::Permit;
 use crate::values::election::{ReplicaKey, distinct_voters};
 use crate::values::error::reason;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
@@ -23,7 +23,7 @@ pub(crate) use crate::lane::shared::shared_batch::SmallRecords;
 impl MetadataLog {
     /// From now on, the log commits what a majority has. To be called before the epoch begins.
     pub(crate) fn start_counting(&self, replicas: Replicas) {
-        self.shared().contents.change_quietly(|contents| contents.start_counting(replicas));
+        self.shared().log_state.change_quietly(|state| state.start_counting(replicas));
     }
 
     pub(crate) fn leads(&self, epoch: Epoch) -> bool {
@@ -34,7 +34,7 @@ impl MetadataLog {
     pub(crate) fn stop_leading(&self, epoch: Epoch) -> Option<Arc<AppendError>> {
         let shared = self.shared();
         let (was_counting, cause) = shared.log_queue.with(|order, _| {
-            let was_counting = shared.contents.change_quietly(|contents| contents.stop_counting(epoch));
+            let was_counting = shared.log_state.change_quietly(|state| state.stop_counting(epoch));
             if order.last_epoch == epoch {
                 order.end_leadership();
             }
@@ -43,7 +43,7 @@ impl MetadataLog {
 
         // Each task that is woken comes here, too, and must not wake the others again.
         if was_counting {
-            shared.contents.wake_all();
+            shared.log_state.wake_all();
         }
         cause
     }
@@ -51,8 +51,7 @@ impl MetadataLog {
     /// The mean and the maximum. `None` unless this log leads, and has committed something lately.
     #[cfg(feature = "metrics")]
     pub(crate) fn recent_commit_latency(&self) -> Option<(std::time::Duration, std::time::Duration)> {
-        let recent =
-            self.shared().contents.change_quietly(|contents| Some(contents.commit_times()?.recent))?;
+        let recent = self.shared().log_state.change_quietly(|state| Some(state.commit_times()?.recent))?;
         recent.mean_and_max(self.rt().monotonic())
     }
 
@@ -70,14 +69,14 @@ impl MetadataLog {
     ///
     /// The lane gives shares back a moment after their records are durable. So the queue can still look full
     /// when the leader has room again.
-    pub(crate) fn take_share_unless_full(
+    pub(crate) fn take_permit_unless_full(
         &self,
         bytes: usize,
         has_room: impl FnOnce() -> bool,
-    ) -> Result<Share, AppendError> {
+    ) -> Result<Permit, AppendError> {
         let budget = &self.shared().budget;
         match budget.try_take_beyond(bytes) {
-            Some(share) => Ok(share),
+            Some(permit) => Ok(permit),
             None if has_room() => Ok(budget.take_anyway(bytes)),
             None => Err(AppendError::QueueFull { waiting: budget.used(), limit: budget.limit() }),
         }
@@ -86,14 +85,14 @@ impl MetadataLog {
     /// Queues a batch that continues the records up to `end`, and returns its own end.
     pub(crate) fn queue_own_batch(
         &self,
-        share: Share,
+        permit: Permit,
         epoch: Epoch,
         end: Offset,
         batch: &mut LeaderBatch,
     ) -> Result<Offset, AppendError> {
         // The clients of a `Leadership` wait for the high watermark, and a failure ends it. So nobody needs the ticket.
         Ok(self
-            .queue_as_leader(share, self.as_leader(epoch), batch, |order| order.check_ends_at(end))?
+            .queue_as_leader(permit, self.as_leader(epoch), batch, |order| order.check_ends_at(end))?
             .appended
             .end())
     }
@@ -101,13 +100,13 @@ impl MetadataLog {
     /// As [`queue_own_batch`](MetadataLog::queue_own_batch), for records that may share a batch with their neighbours.
     pub(crate) fn queue_small_records<'a>(
         &self,
-        share: Share,
+        permit: Permit,
         epoch: Epoch,
         end: Offset,
         records: SmallRecords<impl ExactSizeIterator<Item = &'a [u8]>>,
     ) -> Result<Offset, AppendError> {
         let leader = self.as_leader(epoch);
-        self.enqueue(share, |tail| {
+        self.enqueue(permit, |tail| {
             leader.check(tail.order)?;
             tail.order.check_ends_at(end)?;
             tail.push_records(records, epoch)
@@ -116,9 +115,9 @@ impl MetadataLog {
 
     /// True if a committed record of this epoch ends at `end`.
     pub(crate) fn has_committed(&self, epoch: Epoch, end: Offset) -> bool {
-        self.shared().contents.with(|contents| {
-            contents.ends().high_watermark >= end && contents.epoch_before(end) == Some(epoch)
-        })
+        self.shared()
+            .log_state
+            .with(|state| state.ends().high_watermark >= end && state.epoch_before(end) == Some(epoch))
     }
 
     /// Calls `step` with the replicas and the voters, if the log counts for this epoch. `step` must not call
@@ -128,7 +127,7 @@ impl MetadataLog {
         epoch: Epoch,
         step: impl FnOnce(&mut Replicas, &[ReplicaKey]) -> T,
     ) -> Option<T> {
-        self.shared().contents.change_quietly(|contents| contents.with_replicas(epoch, step))
+        self.shared().log_state.change_quietly(|state| state.with_replicas(epoch, step))
     }
 
     /// In one step: compares the log of a replica with this one, calls `note`, and commits what a majority
@@ -142,35 +141,35 @@ impl MetadataLog {
         position: Option<EpochEnd>,
         note: impl FnOnce(&mut Replicas, &[ReplicaKey], bool, Offset) -> Result<(), E>,
     ) -> Result<bool, E> {
-        let contents = &self.shared().contents;
-        let (is_prefix, is_news) = contents.change_quietly(|contents| {
-            let is_prefix = position.is_some_and(|position| is_prefix(contents, position));
-            let Ends { end, high_watermark: before, .. } = contents.ends();
+        let state = &self.shared().log_state;
+        let (is_prefix, is_news) = state.change_quietly(|state| {
+            let is_prefix = position.is_some_and(|position| is_prefix(state, position));
+            let Ends { end, high_watermark: before, .. } = state.ends();
 
             let mut is_voter = false;
-            let noted = contents.with_replicas(epoch, |replicas, voters| {
+            let noted = state.with_replicas(epoch, |replicas, voters| {
                 is_voter = voter_of(voters, replica).is_some();
                 note(replicas, voters, is_prefix, if is_voter { end } else { before })
             });
 
             // Most fetches come from observers, which commit nothing.
             if is_voter {
-                contents.commit_by_majority();
-                self.shared().record_commits(contents);
+                state.commit_by_majority();
+                self.shared().record_commits(state);
             }
             noted.transpose()?;
-            Ok((is_prefix, contents.ends().high_watermark > before))
+            Ok((is_prefix, state.ends().high_watermark > before))
         })?;
 
         if is_news {
-            contents.wake_after_progress();
+            state.wake_after_progress();
         }
         Ok(is_prefix)
     }
 
     pub(crate) fn has_voter(&self, replica: ReplicaKey) -> bool {
-        self.shared().contents.with(|contents| {
-            let voters = contents.control().last_voters();
+        self.shared().log_state.with(|state| {
+            let voters = state.control().last_voters();
             voters.is_some_and(|(_, set)| replica.entry_in(distinct_voters(set)).is_some())
         })
     }
@@ -212,13 +211,13 @@ impl MetadataLog {
 
     /// True if the committed records from this offset on are in memory, and have at most so many bytes.
     pub(crate) fn is_near_commit(&self, from: Offset, bytes_max: usize) -> bool {
-        self.shared().contents.change_quietly(|contents| {
-            let committed = contents.ends().high_watermark;
-            from >= committed || contents.recent_mut().has_within(from..committed, bytes_max)
+        self.shared().log_state.change_quietly(|state| {
+            let committed = state.ends().high_watermark;
+            from >= committed || state.recent_mut().has_within(from..committed, bytes_max)
         })
     }
 }
 
-fn is_prefix(contents: &Contents, position: EpochEnd) -> bool {
-    matches!(validate_fetch(contents, position), Ok(Validity::Valid))
+fn is_prefix(state: &LogState, position: EpochEnd) -> bool {
+    matches!(validate_fetch(state, position), Ok(Validity::Valid))
 }

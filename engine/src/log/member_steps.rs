@@ -1,8 +1,8 @@
 //! The steps that a `Member` needs of its log in any role: its next fetch, and the mark of a new voter.
 
-use crate::contents::vote::{Forgotten, NewVoterMark};
 use crate::lane::shared::ops::LogOp;
 use crate::log::handle::MetadataLog;
+use crate::log_state::vote::{Forgotten, NewVoterMark};
 use crate::sync::oneshot::oneshot;
 use crate::values::config::LogConfig;
 use crate::values::election::Election;
@@ -36,10 +36,10 @@ impl MetadataLog {
     pub(crate) fn fetch_state(&self) -> FetchState {
         let shared = self.shared();
         shared.log_queue.with(|order, _| {
-            shared.contents.with(|contents| FetchState {
-                election: order.election(shared.config.node_id, contents),
-                durable: contents.durable_position(),
-                high_watermark: contents.first_high_watermark.map(|_| contents.ends().high_watermark),
+            shared.log_state.with(|state| FetchState {
+                election: order.election(shared.config.node_id, state),
+                durable: state.durable_position(),
+                high_watermark: state.first_high_watermark.map(|_| state.ends().high_watermark),
                 is_marked_new: order.new_voter_mark.is_some(),
             })
         })

@@ -1,6 +1,6 @@
 //! The handle [`MetadataLog`](crate::MetadataLog), with one file for each operation.
 //!
-//! The caller's thread runs this code: it checks, queues for a lane, and waits. It locks a queue first, then the contents.
+//! The caller's thread runs this code: it checks, queues for a lane, and waits. It locks a queue first, then the log's state.
 
 pub(crate) mod append;
 pub(crate) mod append_as_follower;

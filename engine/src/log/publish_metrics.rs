@@ -5,8 +5,8 @@
 //!
 //! Exporters may add a declared unit to a name. So only names that end with their unit declare one.
 
-use crate::contents::role::QuorumRole;
 use crate::log::handle::MetadataLog;
+use crate::log_state::role::QuorumRole;
 use crate::metrics::latency::LatencyHistogram;
 use crate::metrics::{COUNTER_TEXTS, LATENCY_TEXTS};
 use crate::values::target::target;
@@ -64,9 +64,9 @@ impl MetadataLog {
             age,
         );
 
-        let (ends, is_told, segments, bytes) = self.shared().contents.with(|contents| {
-            let bytes: u64 = contents.segments().map(|segment| segment.bytes).sum();
-            (contents.ends(), contents.is_high_watermark_told, contents.segments().count(), bytes)
+        let (ends, is_told, segments, bytes) = self.shared().log_state.with(|state| {
+            let bytes: u64 = state.segments().map(|segment| segment.bytes).sum();
+            (state.ends(), state.is_high_watermark_told, state.segments().count(), bytes)
         });
         let high_watermark = if is_told { ends.high_watermark.0 } else { -1 };
         for (name, text, value) in [

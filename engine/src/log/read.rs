@@ -6,10 +6,10 @@
 //! No batch is returned that ends above the limit: the high watermark for committed reads, the log end for uncommitted ones, and the
 //! durable end for both when the log is fenced.
 
-use crate::contents::recent::concat;
 use crate::lane::shared::ops::{LogOp, ReadOp};
 use crate::log::cached_read::CachedRead;
 use crate::log::handle::MetadataLog;
+use crate::log_state::recent::concat;
 use crate::metrics::Metrics;
 use crate::sync::oneshot::oneshot;
 use crate::values::config::ANSWER_BYTES_MAX;
@@ -39,8 +39,8 @@ impl MetadataLog {
         shared.check_open()?;
         let bytes_max = bytes_max.min(ANSWER_BYTES_MAX);
 
-        let (wanted, recent, planned) = shared.contents.change_quietly(|contents| {
-            let ends = contents.ends();
+        let (wanted, recent, planned) = shared.log_state.change_quietly(|state| {
+            let ends = state.ends();
             if from < ends.start || from > ends.end {
                 return Err(LogError::OutOfRange { offset: from, start: ends.start, end: ends.end });
             }
@@ -48,10 +48,10 @@ impl MetadataLog {
                 Isolation::Committed => ends.high_watermark.min(ends.readable_end()),
                 Isolation::Uncommitted => ends.readable_end(),
             };
-            let recent = if from < limit { contents.recent_mut().read(from, limit, bytes_max) } else { None };
+            let recent = if from < limit { state.recent_mut().read(from, limit, bytes_max) } else { None };
 
             let wanted = Wanted { from, limit, bytes_max, generation: ends.generation };
-            let planned = if recent.is_none() { CachedRead::plan(contents, wanted) } else { None };
+            let planned = if recent.is_none() { CachedRead::plan(state, wanted) } else { None };
             Ok((wanted, recent, planned))
         })?;
         if from >= wanted.limit {

@@ -31,7 +31,7 @@ impl MetadataLog {
         // Kafka gives this answer each time until the next epoch begins, also if an earlier call has replaced the log.
         let begins_there = || {
             let (ends, has_epoch) =
-                shared.contents.with(|contents| (contents.ends(), contents.epochs().last().is_some()));
+                shared.log_state.with(|state| (state.ends(), state.epochs().last().is_some()));
             id != SnapshotId::ZERO && ends.start == id.end_offset && ends.end == id.end_offset && !has_epoch
         };
         let Some(hold) = Hold::if_ahead(shared, id) else { return Ok(begins_there()) };

@@ -13,10 +13,10 @@
 //! Each internal step returns something, moves forward, or waits for a change of the log, so that a poll
 //! always ends. A replay keeps one snapshot stream or one piece of the log in memory.
 
-use crate::contents::log::Ends;
 use crate::files::snapshot::batches::SnapshotBatch;
 use crate::lane::snapshot_reader::SnapshotReader;
 use crate::log::handle::MetadataLog;
+use crate::log_state::log::Ends;
 use crate::recover::decide::choose_snapshot::{Truncation, choose};
 use crate::recover::read::log_extent::LogExtent;
 use crate::sync::blocking::block_on;
@@ -379,9 +379,9 @@ impl Replay {
     fn choose(&mut self) -> Result<Option<SnapshotId>, LogError> {
         let mut found: Vec<Inspected> = Vec::new();
         // In one step: a received snapshot may replace the log.
-        let (known, ends) = self.log.shared().contents.with(|contents| {
-            let known: Vec<(SnapshotId, u64)> = contents.snapshots().known().collect();
-            (known, contents.ends())
+        let (known, ends) = self.log.shared().log_state.with(|log_state| {
+            let known: Vec<(SnapshotId, u64)> = log_state.snapshots().known().collect();
+            (known, log_state.ends())
         });
 
         // A damaged snapshot can be written again with the same id, and the cleaning may then leave no other one.

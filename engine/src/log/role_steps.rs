@@ -1,7 +1,7 @@
 //! What a `Member` tells its log for the events of its role; `lane/shared/quorum_events.rs` emits them.
 
-use crate::contents::reported::Reported;
 use crate::log::handle::MetadataLog;
+use crate::log_state::reported::Reported;
 use crate::values::election::{Election, ReplicaKey};
 use crate::values::ids::Epoch;
 
@@ -10,14 +10,14 @@ impl MetadataLog {
     pub(crate) fn report_as(&self, key: ReplicaKey) {
         let shared = self.shared();
         shared.log_queue.with(|order, _| {
-            order.reported = Some(Box::new(shared.contents.with(|contents| Reported::new(key, contents))));
+            order.reported = Some(Box::new(shared.log_state.with(|state| Reported::new(key, state))));
         });
         shared.report_role();
     }
 
     /// `None` before [`report_as`](MetadataLog::report_as).
     #[cfg(feature = "metrics")]
-    pub(crate) fn role_state(&self) -> Option<crate::contents::role::RoleState> {
+    pub(crate) fn role_state(&self) -> Option<crate::log_state::role::RoleState> {
         self.shared().log_queue.with(|order, _| self.shared().role_state(order))
     }
 

@@ -1,7 +1,7 @@
 //! What an append returns at once, and the waits until it can be read and is durable.
 
-use crate::contents::watch::Watch;
 use crate::lane::shared::answer::{Answer, Outcome};
+use crate::log_state::watch::Watch;
 use crate::sync::blocking::block_on;
 use crate::sync::{AtomicBool, Ordering};
 use crate::values::outcome::append::{AppendError, Appended};

@@ -1,11 +1,11 @@
 //! `quorum-state`, read and written through the log lane.
 //!
 //! A write replaces the file in one step; until it is durable, the old state is valid. What may replace a state is
-//! decided in `contents/vote.rs`.
+//! decided in `log_state/vote.rs`.
 
-use crate::contents::vote::VoteChange;
 use crate::lane::shared::ops::{LogOp, VoteOp};
 use crate::log::handle::MetadataLog;
+use crate::log_state::vote::VoteChange;
 use crate::sync::oneshot::oneshot;
 use crate::values::ids::{Epoch, NodeId};
 use crate::values::outcome::election_error::ElectionError;
@@ -70,7 +70,7 @@ impl MetadataLog {
             Ok::<_, ElectionError>((LogOp::WriteQuorumState(op), ()))
         })?;
         // Tasks that wait for a commit learn of the end of their leadership also if the disk hangs.
-        self.shared().contents.wake_all();
+        self.shared().log_state.wake_all();
         self.shared().report_role();
 
         self.shared().answer(written).await?

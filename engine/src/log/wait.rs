@@ -1,7 +1,7 @@
 //! Waits for a change of the log. Each one also ends with the log.
 
-use crate::contents::log::Ends;
 use crate::log::handle::MetadataLog;
+use crate::log_state::log::Ends;
 use crate::values::error::{Fenced, QueueClosed};
 use crate::values::ids::Offset;
 
@@ -13,7 +13,7 @@ impl MetadataLog {
         decide: impl FnMut(Ends) -> Option<T>,
     ) -> Result<T, QueueClosed> {
         let shared = self.shared();
-        shared.ending.explain(shared.contents.wait_from(from, decide).await).await
+        shared.ending.explain(shared.log_state.wait_from(from, decide).await).await
     }
 
     /// As [`wait_from`](MetadataLog::wait_from), for a condition that a fenced log will never meet.

@@ -217,7 +217,7 @@ impl Node {
         }
 
         let start = Starting { config, cluster_id: options.cluster_id, rt };
-        let plan = start.look().await?;
+        let plan = start.prepare().await?;
 
         let dir = start.config.metadata_dir().to_path_buf();
         let dir = unblock(move || resolve(&dir)).await?;

@@ -45,7 +45,7 @@ pub(super) struct DirLocks {
 
 impl Starting {
     /// Refuses what can be refused without locks, and creates missing directories. Returns the plan so far.
-    pub(super) async fn look(&self) -> Result<StartPlan, StartError> {
+    pub(super) async fn prepare(&self) -> Result<StartPlan, StartError> {
         let (start, dir) = (self.clone(), self.config.metadata_dir());
         let looked = on_lane(&*self.rt, dir, move |disk| {
             Box::pin(async move {

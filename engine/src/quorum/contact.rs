@@ -3,8 +3,8 @@
 use super::error::QuorumError;
 use super::leader::leader_state::LeaderState;
 use crate::loader::Position;
+use crate::sync::adaptive_timeout::AdaptiveTimeout;
 use crate::sync::observed::View;
-use crate::sync::period::Period;
 use crate::values::ids::{Endpoint, Epoch, Leader, NodeId, Offset};
 use std::collections::VecDeque;
 use std::sync::Weak;
@@ -45,10 +45,10 @@ pub(super) struct Contact {
 
 /// What a node keeps from one role to the next; see `progress.rs`.
 pub(super) struct Periods {
-    pub(super) disk: Period,
-    pub(super) loader: Period,
+    pub(super) disk: AdaptiveTimeout,
+    pub(super) loader: AdaptiveTimeout,
     /// A leader waits this long for its majority, and a follower for a fetch.
-    pub(super) others: Period,
+    pub(super) others: AdaptiveTimeout,
     /// Where the loader was when this node has stepped down because of it.
     pub(super) stuck_loader: Option<Position>,
 }

@@ -1,7 +1,7 @@
 //! The errors that this module adds to those of the log.
 
 use super::messages::Refusal;
-use crate::contents::vote::{NEW_VOTER_FILE, OLDER_COPY};
+use crate::log_state::vote::{NEW_VOTER_FILE, OLDER_COPY};
 use crate::values::engine_error::EngineError;
 use crate::values::error::ErrorKind;
 use crate::values::ids::{Epoch, Leader, NodeId, Offset};

@@ -4,10 +4,10 @@
 use super::contact::{Contact, News, Periods};
 use super::error::QuorumError;
 use super::messages::{Answer, Cluster, Refusal};
-use crate::contents::log::Ends;
-use crate::contents::vote::VoteChange;
 use crate::loader::Loader;
 use crate::log::handle::MetadataLog;
+use crate::log_state::log::Ends;
+use crate::log_state::vote::VoteChange;
 use crate::metrics::Metrics;
 use crate::node::{ClusterId, FetchLimits, IdentityFiles, Node, NodeConfig, Timers};
 use crate::sync::Mutex;

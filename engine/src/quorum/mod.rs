@@ -19,7 +19,7 @@
 //! socket of its own. Epoch, vote, voters, and offsets are those of the log.
 
 // It takes no lock of the log itself: the files `log/*_steps.rs` have the steps for that.
-// A leadership may call the log while it has locked its draft, its checks, or the periods.
+// A leadership may call the log while it has locked its image, its checks, or the periods.
 
 mod builder;
 mod cluster_id;
@@ -37,7 +37,7 @@ mod publish_metrics;
 mod run;
 mod suspicions;
 
-pub use crate::contents::replicas::Replica;
+pub use crate::log_state::replicas::Replica;
 pub use builder::MemberBuilder;
 pub use error::QuorumError;
 pub use follower::subscription::{Event, Records, Subscription};

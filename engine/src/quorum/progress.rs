@@ -20,7 +20,7 @@ use super::leader::leader_state::Checks;
 use super::leader::leadership::Leadership;
 use super::member::Member;
 use crate::node::Timers;
-use crate::sync::period::Period;
+use crate::sync::adaptive_timeout::AdaptiveTimeout;
 use crate::values::engine_error::EngineError;
 use crate::values::ids::Offset;
 use std::time::Duration;
@@ -34,8 +34,10 @@ const WAIT_MAX: Duration = Duration::from_secs(300);
 
 impl Periods {
     pub(super) fn new(timers: Timers) -> Periods {
-        let (others, own) =
-            (Period::new(timers.check_period()), Period::new(timers.check_period().max(SLOW)));
+        let (others, own) = (
+            AdaptiveTimeout::new(timers.check_period()),
+            AdaptiveTimeout::new(timers.check_period().max(SLOW)),
+        );
         Periods { disk: own, loader: own, others, stuck_loader: None }
     }
 }
@@ -56,7 +58,7 @@ impl Checks {
         let (member, epoch) = (leadership.member(), leadership.epoch());
         let (ends, now, first_period) =
             (member.ends(), member.log().rt().monotonic(), member.inner.timers.check_period());
-        let (heard_at, is_storing) = leadership.term().with_replicas(|replicas, voters| {
+        let (heard_at, is_storing) = leadership.tenure().with_replicas(|replicas, voters| {
             (replicas.majority_heard_at(voters, now), replicas.take_is_storing(voters, self.majority.0))
         })?;
         if is_storing {

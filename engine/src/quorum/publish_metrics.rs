@@ -3,8 +3,8 @@
 //! A recorder never forgets a series. So each call sets all of them, also those of the other roles.
 
 use super::member::Member;
-use crate::contents::role::QuorumRole;
 use crate::log::publish_metrics::Publisher;
+use crate::log_state::role::QuorumRole;
 use std::time::Duration;
 
 impl Member {

@@ -1,14 +1,14 @@
 //! One recovery from its first step to its report.
 
-use crate::contents::catalog::Catalog;
-use crate::contents::vote::OwnId;
 use crate::files::dir::MetadataDir;
+use crate::log_state::catalog::Catalog;
+use crate::log_state::vote::OwnId;
 use crate::recover::apply::lost_end_hints;
 use crate::recover::apply::partition_dir::Apply;
 use crate::recover::apply::steps::Applied;
 use crate::recover::decide::decision::{Accepted, Decision, decide};
 use crate::recover::decide::outdated_vote::outdated_vote;
-use crate::recover::decide::survey::Survey;
+use crate::recover::decide::scan_result::ScanResult;
 use crate::recover::read::found_dir::FoundDir;
 use crate::values::config::{LogConfig, Role};
 use crate::values::ids::{Epoch, Offset, SnapshotId};
@@ -23,7 +23,7 @@ use tracing::{Span, field, instrument};
 /// What was found in the partition directory, and what was done about it.
 pub(crate) struct Recovery {
     pub(crate) found: FoundDir,
-    pub(crate) survey: Survey,
+    pub(crate) scan_result: ScanResult,
     pub(crate) report: OpenReport,
     pub(crate) applied: Applied,
     /// The id by which the log checks its elections.
@@ -45,21 +45,21 @@ pub(crate) fn recover<'a>(
     config: &'a LogConfig,
 ) -> BoxFuture<'a, Result<Recovery, OpenError>> {
     Box::pin(async move {
-        let Decision { mut found, mut survey, accepted, .. } = decide(disk, part_dir, config).await?;
+        let Decision { mut found, mut scan_result, accepted, .. } = decide(disk, part_dir, config).await?;
         let Accepted { lost_end, own_id } = accepted;
         if config.role == Role::Voter {
-            dir.inner().check_log_is_back(Some(survey.gathered.end))?;
+            dir.inner().check_log_is_back(Some(scan_result.gathered.end))?;
         }
 
-        let mut report = OpenReport { lost_end, ..report(dir, part_dir, &found, &survey) };
+        let mut report = OpenReport { lost_end, ..report(dir, part_dir, &found, &scan_result) };
         let span = Span::current();
         span.record("scanned", field::debug(report.scanned)).record("batches", report.batches);
 
-        lost_end_hints::correct(disk, part_dir, &mut found, &survey).await?;
+        lost_end_hints::correct(disk, part_dir, &mut found, &scan_result).await?;
         let mut apply = Apply { disk, rt: &**dir.rt(), part_dir, found: &found, report: &mut report };
-        let applied = apply.apply(&mut survey).await?;
-        span.record("end", survey.gathered.end.0);
-        Ok(Recovery { found, survey, report, applied, own_id })
+        let applied = apply.apply(&mut scan_result).await?;
+        span.record("end", scan_result.gathered.end.0);
+        Ok(Recovery { found, scan_result, report, applied, own_id })
     })
 }
 
@@ -77,21 +77,21 @@ pub(crate) async fn part_dir(disk: &dyn Disk, dir: &Path) -> Result<PathBuf, IoE
     Ok(path)
 }
 
-fn report(dir: &MetadataDir, part_dir: &Path, found: &FoundDir, survey: &Survey) -> OpenReport {
-    let last = SnapshotId { end_offset: survey.gathered.end, epoch: survey.gathered.last_epoch };
-    let newest = survey.plan.latest.map_or(last, |snapshot| snapshot.max(last));
+fn report(dir: &MetadataDir, part_dir: &Path, found: &FoundDir, scan_result: &ScanResult) -> OpenReport {
+    let last = SnapshotId { end_offset: scan_result.gathered.end, epoch: scan_result.gathered.last_epoch };
+    let newest = scan_result.plan.latest.map_or(last, |snapshot| snapshot.max(last));
     let outdated_vote = outdated_vote(found.quorum.as_ref(), newest.epoch, newest.end_offset);
 
     OpenReport {
         path: part_dir.to_path_buf(),
         backend: dir.backend().clone(),
-        start: survey.plan.start,
-        end: survey.gathered.end,
-        last_epoch: survey.gathered.last_epoch,
-        segments: survey.segments.len(),
-        scanned: if survey.gathered.end == Offset::ZERO { Scanned::All } else { survey.scanned },
-        batches: survey.batches,
-        snapshot: survey.plan.latest,
+        start: scan_result.plan.start,
+        end: scan_result.gathered.end,
+        last_epoch: scan_result.gathered.last_epoch,
+        segments: scan_result.segments.len(),
+        scanned: if scan_result.gathered.end == Offset::ZERO { Scanned::All } else { scan_result.scanned },
+        batches: scan_result.batches,
+        snapshot: scan_result.plan.latest,
         kafka_was_here: found.state.is_some() && found.kafka_was_here(),
         torn_tail: None,
         zero_tail_bytes: 0,
@@ -99,10 +99,10 @@ fn report(dir: &MetadataDir, part_dir: &Path, found: &FoundDir, survey: &Survey)
         indexes_rebuilt: Vec::new(),
         epochs_rebuilt: None,
         state_fault: found.state_fault.clone(),
-        quorum_state_missing: found.quorum.is_none() && survey.gathered.end > Offset::ZERO,
+        quorum_state_missing: found.quorum.is_none() && scan_result.gathered.end > Offset::ZERO,
         outdated_vote,
         lost_end: None,
-        vote_without_log: vote_without_log(found, survey),
+        vote_without_log: vote_without_log(found, scan_result),
         truncated_to: None,
         set_aside: Vec::new(),
         removed: Vec::new(),
@@ -111,16 +111,16 @@ fn report(dir: &MetadataDir, part_dir: &Path, found: &FoundDir, survey: &Survey)
     }
 }
 
-fn vote_without_log(found: &FoundDir, survey: &Survey) -> Option<Epoch> {
-    let is_empty = survey.gathered.end == Offset::ZERO && survey.plan.start == Offset::ZERO;
+fn vote_without_log(found: &FoundDir, scan_result: &ScanResult) -> Option<Epoch> {
+    let is_empty = scan_result.gathered.end == Offset::ZERO && scan_result.plan.start == Offset::ZERO;
     let epoch = found.quorum.as_ref().map(|state| Epoch(state.leader_epoch));
     epoch.filter(|epoch| is_empty && *epoch > Epoch::ZERO)
 }
 
 /// The snapshots that the open log offers: those in `found`, without those that recovery removes or renames.
-pub(crate) fn offered(found: &Catalog, survey: &Survey) -> Catalog {
+pub(crate) fn offered(found: &Catalog, scan_result: &ScanResult) -> Catalog {
     let mut catalog = found.clone();
-    for id in survey.plan.stale.iter().chain(survey.plan.set_aside.iter().map(|(id, _)| id)) {
+    for id in scan_result.plan.stale.iter().chain(scan_result.plan.set_aside.iter().map(|(id, _)| id)) {
         catalog.remove(*id);
     }
     catalog

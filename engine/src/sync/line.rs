@@ -6,7 +6,7 @@
 //! A program may put a future aside without dropping it. So if the line does not move, the others leave it, and
 //! come back when it moves again.
 
-use crate::sync::budget::{Budget, Share};
+use crate::sync::semaphore::{Permit, Semaphore};
 use crate::sync::{AtomicU64, Ordering};
 use futures_util::future::{Either, select};
 use kraftlog_io::Rt;
@@ -21,7 +21,7 @@ const STANDSTILL_MAX: Duration = Duration::from_secs(1);
 
 pub(crate) struct Line {
     /// Its only share is the first place.
-    first: Arc<Budget>,
+    first: Arc<Semaphore>,
     moves: AtomicU64,
     /// The value of `moves` at the last standstill. Nobody waits for that again.
     stood_at: AtomicU64,
@@ -29,7 +29,11 @@ pub(crate) struct Line {
 
 impl Line {
     pub(crate) fn new() -> Line {
-        Line { first: Arc::new(Budget::new(1)), moves: AtomicU64::new(0), stood_at: AtomicU64::new(u64::MAX) }
+        Line {
+            first: Arc::new(Semaphore::new(1)),
+            moves: AtomicU64::new(0),
+            stood_at: AtomicU64::new(u64::MAX),
+        }
     }
 
     pub(crate) async fn wait<T>(&self, rt: &dyn Rt, mut work: Pin<&mut impl Future<Output = T>>) -> T {
@@ -52,7 +56,7 @@ impl Line {
     }
 
     /// The next task gets the place when the result is dropped. `None` after a standstill.
-    async fn first_place(&self, rt: &dyn Rt) -> Option<Share> {
+    async fn first_place(&self, rt: &dyn Rt) -> Option<Permit> {
         let standstill = async {
             let moves = || self.moves.load(Ordering::Relaxed);
             while moves() != self.stood_at.load(Ordering::Relaxed) {

@@ -3,9 +3,9 @@
 //! Any thread runs this code, and each type takes only its own lock. Under `--cfg loom`, unit tests get the locks and atomics of
 //! loom, which tries every order of the threads (`loom_models`). No model has the reentrant mutex.
 
+pub(crate) mod adaptive_timeout;
 pub(crate) mod backoff;
 pub(crate) mod blocking;
-pub(crate) mod budget;
 pub(crate) mod ending;
 pub(crate) mod fence;
 pub(crate) mod guard;
@@ -13,9 +13,9 @@ pub(crate) mod line;
 pub(crate) mod observed;
 pub(crate) mod on_lane;
 pub(crate) mod oneshot;
-pub(crate) mod period;
 pub(crate) mod queue;
 pub(crate) mod running;
+pub(crate) mod semaphore;
 pub(crate) mod turn;
 pub(crate) mod wakers;
 

@@ -6,7 +6,7 @@ use super::route::{Kind, Route, blocking, failed, or_plain};
 use crate::buf::reserve;
 use crate::error::{IoError, Op, Result};
 use crate::file_system::FileSystem;
-use crate::place::{self, Place};
+use crate::runs_on::{self, RunsOn};
 use crate::uring::Ring;
 use crate::uring::call::{Answer, Call, Value};
 use bytes::{Bytes, BytesMut};
@@ -71,7 +71,7 @@ impl Handle {
         len: usize,
         buf: &mut BytesMut,
     ) -> io::Result<usize> {
-        debug_assert!(place::current() != Some(Place::Task), "a task has no ring for reads");
+        debug_assert!(runs_on::current() != Some(RunsOn::Task), "a task has no ring for reads");
         if self.route.reads_cache_first()
             && let Some(count) = plain::read_cached(self.fd(), position, len, buf)
         {
@@ -138,10 +138,10 @@ impl Handle {
             return Ok(*known);
         }
 
-        let is_in_task = place::current() == Some(Place::Task);
+        let is_in_task = runs_on::current() == Some(RunsOn::Task);
         let found = blocking(|| FileSystem::of_file(self.fd())).await?;
         if is_in_task {
-            place::move_to_task().await;
+            runs_on::move_to_task().await;
         }
         Ok(*self.overwrites_blocks.get_or_init(|| found.overwrites_blocks))
     }

@@ -3,7 +3,7 @@
 //! A lane with a [task](crate::task) ignores the route of its disk. Only its writes and syncs in the task use a ring, that of the caller.
 
 use crate::error::{IoError, Op};
-use crate::place::{self, Place};
+use crate::runs_on::{self, RunsOn};
 use crate::together::is_together;
 use crate::uring::call::{Answer, OutcomeUnknown};
 use crate::uring::{self, Ring};
@@ -49,8 +49,8 @@ impl Route {
     /// The ring for a call that begins now; `None` for a plain call.
     #[inline]
     pub(super) fn ring(&self, kind: Kind) -> Option<Arc<Ring>> {
-        match place::current() {
-            Some(Place::Task) if matches!(kind, Kind::Sync | Kind::Buffered) => return uring::of_task(),
+        match runs_on::current() {
+            Some(RunsOn::Task) if matches!(kind, Kind::Sync | Kind::Buffered) => return uring::of_task(),
             Some(_) => return None,
             None => {}
         }
@@ -80,7 +80,7 @@ impl fmt::Debug for Route {
 /// Makes a plain call. A lane that runs in a task first moves to its helper thread.
 #[inline]
 pub(super) async fn blocking<T>(call: impl FnOnce() -> T) -> T {
-    place::move_to_helper().await;
+    runs_on::move_to_helper().await;
     call()
 }
 

@@ -11,7 +11,7 @@ use super::handle::Handle;
 use super::route::Kind;
 use crate::disk::AppendSyncError;
 use crate::error::{IoError, IoErrorKind, Op, Result};
-use crate::place::{self, Place};
+use crate::runs_on::{self, RunsOn};
 use bytes::{Buf, Bytes};
 use futures_util::future::{join, join_all};
 use rustix::io::Errno;
@@ -44,7 +44,7 @@ pub(super) async fn append_and_sync(
     written: Option<Box<dyn FnOnce() + Send + '_>>,
 ) -> std::result::Result<(), AppendSyncError> {
     // In a task, each piece would wait for a turn of the executor.
-    let result = if total(bufs) > PIECE_BYTES && place::current() != Some(Place::Task) {
+    let result = if total(bufs) > PIECE_BYTES && runs_on::current() != Some(RunsOn::Task) {
         // On the heap, so that the future of a small append stays small.
         Box::pin(write_pieces(file, position, bufs)).await
     } else {

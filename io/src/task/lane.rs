@@ -5,12 +5,12 @@
 //! - The lane begins and ends on the helper, also after a panic. So the helper can hold the lock of the directory.
 //! - It leaves the task only when it has nothing in the ring.
 //! - A task that is dropped gives the lane to the helper. The helper first waits until the kernel has ended the calls in the ring.
-//! - If the runtime does not poll the task, the helper takes the lane (`seat.rs`).
+//! - If the runtime does not poll the task, the helper takes the lane (`handoff.rs`).
 
+use super::handoff::{Handoff, Lane, Visit};
 use super::mailbox::Mailbox;
-use super::seat::{Lane, Seat, Visit};
 use crate::executor::CatchPanic;
-use crate::place::{Offer, Place, move_to_helper, poll_at};
+use crate::runs_on::{Offer, RunsOn, move_to_helper, poll_at};
 use crate::timer::Timer;
 use crate::uring::{CallersRing, RingFd};
 use std::future::poll_fn;
@@ -19,11 +19,11 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 pub(super) fn places(ring: Option<(RingFd, Arc<Timer>)>) -> (Helper, Task) {
-    let (inbox, seat) = (Mailbox::new(), Seat::new());
+    let (inbox, handoff) = (Mailbox::new(), Handoff::new());
     let offer = offer_of_task(ring.is_some());
 
-    let helper = Helper { inbox: Arc::clone(&inbox), seat: Arc::clone(&seat), offer };
-    (helper, Task { seat, for_helper: inbox, ring })
+    let helper = Helper { inbox: Arc::clone(&inbox), handoff: Arc::clone(&handoff), offer };
+    (helper, Task { handoff, for_helper: inbox, ring })
 }
 
 fn offer_of_task(has_ring: bool) -> Offer {
@@ -32,14 +32,14 @@ fn offer_of_task(has_ring: bool) -> Offer {
 
 pub(super) struct Helper {
     inbox: Arc<Mailbox<Lane>>,
-    seat: Arc<Seat>,
+    handoff: Arc<Handoff>,
     /// That of the task, while its runtime runs.
     offer: Offer,
 }
 
 impl Helper {
-    /// Returns when the lane has ended. `is_look_due` is true once in each [`LOOK_PERIOD`](super::seat::LOOK_PERIOD), and wakes the helper for that.
-    pub(super) async fn run(self, lane: Lane, mut is_look_due: impl FnMut(&mut Context<'_>) -> bool) {
+    /// Returns when the lane has ended. `is_check_due` is true once in each [`CHECK_PERIOD`](super::handoff::CHECK_PERIOD), and wakes the helper for that.
+    pub(super) async fn run(self, lane: Lane, mut is_check_due: impl FnMut(&mut Context<'_>) -> bool) {
         let mut lane: Lane = Box::pin(async {
             let ended = CatchPanic::new(lane).await;
             move_to_helper().await;
@@ -47,8 +47,8 @@ impl Helper {
         });
 
         while self.run_until_move(&mut lane).await {
-            lane = match self.seat.hand_over(lane) {
-                Ok(()) => poll_fn(|context| self.poll_return(context, &mut is_look_due)).await,
+            lane = match self.handoff.hand_over(lane) {
+                Ok(()) => poll_fn(|context| self.poll_return(context, &mut is_check_due)).await,
                 Err(lane) => lane,
             };
         }
@@ -57,8 +57,8 @@ impl Helper {
     /// False if the lane has ended.
     async fn run_until_move(&self, lane: &mut Lane) -> bool {
         poll_fn(|context| {
-            let offer = self.seat.current_offer(self.offer);
-            match poll_at(Place::Helper, offer, lane.as_mut(), context) {
+            let offer = self.handoff.current_offer(self.offer);
+            match poll_at(RunsOn::Helper, offer, lane.as_mut(), context) {
                 (Poll::Ready(()), _) => Poll::Ready(false),
                 (Poll::Pending, true) => Poll::Ready(true),
                 (Poll::Pending, false) => Poll::Pending,
@@ -71,14 +71,14 @@ impl Helper {
     fn poll_return(
         &self,
         context: &mut Context<'_>,
-        is_look_due: &mut impl FnMut(&mut Context<'_>) -> bool,
+        is_check_due: &mut impl FnMut(&mut Context<'_>) -> bool,
     ) -> Poll<Lane> {
         if let Poll::Ready(lane) = self.inbox.poll_receive(context) {
             return Poll::Ready(lane.expect("nobody closes the inbox of the helper"));
         }
 
-        while is_look_due(context) {
-            if let Some(lane) = self.seat.take_if_not_polled() {
+        while is_check_due(context) {
+            if let Some(lane) = self.handoff.take_if_not_polled() {
                 tracing::warn!(
                     "the runtime of the log's task does not run, so a thread appends; keep that runtime running"
                 );
@@ -92,13 +92,13 @@ impl Helper {
 /// The task ends with the helper.
 impl Drop for Helper {
     fn drop(&mut self) {
-        self.seat.close();
+        self.handoff.close();
     }
 }
 
 /// The task, on its way to the executor.
 pub(super) struct Task {
-    seat: Arc<Seat>,
+    handoff: Arc<Handoff>,
     for_helper: Arc<Mailbox<Lane>>,
     ring: Option<(RingFd, Arc<Timer>)>,
 }
@@ -117,7 +117,7 @@ impl Task {
 
 impl Drop for Task {
     fn drop(&mut self) {
-        self.seat.close().into_iter().for_each(|lane| self.give_back(lane));
+        self.handoff.close().into_iter().for_each(|lane| self.give_back(lane));
     }
 }
 
@@ -134,14 +134,14 @@ impl RunningTask {
         if self.ring.as_ref().is_some_and(CallersRing::is_gone) {
             return Poll::Ready(());
         }
-        self.polled = ready!(self.task.seat.poll_take(context));
+        self.polled = ready!(self.task.handoff.poll_take(context));
         let Some(visit) = &mut self.polled else { return Poll::Ready(()) };
 
         let offer = offer_of_task(self.ring.is_some());
         let mut poll = |context: &mut Context<'_>| {
             if !visit.wants_to_move {
                 let polled;
-                (polled, visit.wants_to_move) = poll_at(Place::Task, offer, visit.lane.as_mut(), context);
+                (polled, visit.wants_to_move) = poll_at(RunsOn::Task, offer, visit.lane.as_mut(), context);
                 assert!(polled.is_pending(), "a lane has ended in its task");
             }
         };
@@ -153,7 +153,7 @@ impl RunningTask {
         let waits_for = self.ring.as_ref().and_then(CallersRing::queue_if_busy);
         match self.polled.take() {
             Some(visit) if visit.wants_to_move && waits_for.is_none() => self.task.give_back(visit.lane),
-            Some(visit) => self.task.seat.put_back(Visit { waits_for, ..visit }),
+            Some(visit) => self.task.handoff.put_back(Visit { waits_for, ..visit }),
             None => unreachable!("only this function takes the lane"),
         }
         Poll::Pending
@@ -162,7 +162,7 @@ impl RunningTask {
 
 impl Drop for RunningTask {
     fn drop(&mut self) {
-        let waiting = self.task.seat.close();
+        let waiting = self.task.handoff.close();
         let Some(lane) = self.polled.take().map(|visit| visit.lane).or(waiting) else {
             // There are calls only if the helper has taken the lane from a runtime that did not run.
             return self.ring.take().into_iter().for_each(CallersRing::abandon_calls);

@@ -3,14 +3,14 @@
 //! Only the thread of an executor can spawn a local task, but any thread may open a log. So one task is spawned at once, and
 //! polls the tasks of all lanes. We keep nothing of the executor, which would keep it alive.
 
+use super::handoff::CHECK_PERIOD;
 use super::lane;
 use super::mailbox::{Closing, Mailbox};
-use super::seat::LOOK_PERIOD;
 use super::unblock::unblock;
 use crate::disk::BoxFuture;
-use crate::place::ExecutorThread;
 use crate::probe::{BackendChoice, BackendReport};
 use crate::rt::LocalFuture;
+use crate::runs_on::ExecutorThread;
 use crate::ticks::Ticks;
 use crate::timer::{Timer, unless_stuck};
 use crate::uring::{self, RingFd};
@@ -178,7 +178,7 @@ impl Tasks {
     pub(crate) fn run(&self, lane: BoxFuture<'static, ()>, timer: &Arc<Timer>) -> LocalFuture<'static, ()> {
         let (helper, task) = lane::places(self.ring.map(|ring| (ring, Arc::clone(timer))));
         self.executor.spawn(|| task.run());
-        let mut looks = Ticks::new(Arc::clone(timer), LOOK_PERIOD);
-        Box::pin(helper.run(lane, move |context| looks.take(context)))
+        let mut checks = Ticks::new(Arc::clone(timer), CHECK_PERIOD);
+        Box::pin(helper.run(lane, move |context| checks.take(context)))
     }
 }

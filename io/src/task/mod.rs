@@ -13,16 +13,16 @@
 //!
 //! If the executor drops the task or does not run it, the lane continues on the helper.
 
+mod handoff;
 mod lane;
 mod local_executor;
 #[cfg(all(test, loom))]
 mod loom_models;
 mod mailbox;
-mod seat;
 mod unblock;
 
 #[doc(hidden)]
-pub use crate::place::{move_for_write, move_to_helper, move_to_task, yield_task};
+pub use crate::runs_on::{move_for_write, move_to_helper, move_to_task, yield_task};
 #[doc(alias("writer task", "I/O thread"))]
 pub use local_executor::LocalExecutor;
 pub use unblock::{UnblockDrop, unblock};

@@ -2,7 +2,7 @@
 //!
 //! They are rare, so there is no pool of threads. They must also run if no thread is available.
 
-use crate::place::ExecutorThread;
+use crate::runs_on::ExecutorThread;
 use futures_channel::oneshot;
 use std::ops::Deref;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};

@@ -13,7 +13,7 @@ use super::ring_fd::{OpenRings, RingFd};
 use super::trial;
 use crate::disk::BoxFuture;
 use crate::error::with_causes;
-use crate::place::ExecutorThread;
+use crate::runs_on::ExecutorThread;
 use crate::ticks::Ticks;
 use crate::timer::{SECOND, STUCK_AFTER_SECONDS, Sleep, Timer, unless_stuck};
 use futures_util::FutureExt;

@@ -8,7 +8,7 @@ fn a_file_has_its_closest_areas_and_a_folder_those_of_its_files() {
     let absolute = root().join("operators/backup/src/write/").display().to_string();
 
     for (path, areas) in [
-        ("engine/src/lane/patience.rs", "engine"),
+        ("engine/src/lane/commit_delay.rs", "engine"),
         ("operators/tools/src/restore/error.rs", "rescue"),
         ("operators/tools/src", "backup observer rescue"),
         ("cli/src/commands/observe", "observer"),

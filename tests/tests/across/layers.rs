@@ -19,7 +19,7 @@ const LAYERS: [(&str, &[&str]); 9] = [
     (
         "io",
         &[
-            "error access buf heap sync place executor timer ticks together refusal kept_files",
+            "error access buf heap sync runs_on executor timer ticks together refusal kept_files",
             "registry lock file_system",
             "disk rt atomic conformance",
             "uring",
@@ -30,7 +30,7 @@ const LAYERS: [(&str, &[&str]); 9] = [
     (
         "image",
         &[
-            "error group prefetch jobs interner name_order tree tree_difference map trie trie_difference hash_index",
+            "error boxed_iter prefetch jobs interner name_order tree tree_difference map trie trie_difference hash_index",
             "replica_codes partition entry page stored_page page_editor page_difference topics topic_difference settings security nodes incomplete",
             "image difference broker_partitions event loss effects",
             "new_topics new_entries new_settings topic_editor unchecked_topics waiting_changes set_packer settings_packer pack draft records undo",
@@ -43,7 +43,7 @@ const LAYERS: [(&str, &[&str]); 9] = [
             "values",
             "sync",
             "metrics",
-            "contents",
+            "log_state",
             "files",
             "recover",
             "inspect",

@@ -4,10 +4,10 @@
 //! footer as Kafka writes it does open read the complete file, to find out what is wrong. Several files are read
 //! together, and only these are open, however many there are.
 
-use crate::contents::catalog::{Catalog, checkpoint_path};
 use crate::files::snapshot::batches::READ_BYTES;
 use crate::files::snapshot::complete::{BatchScan, SnapshotSummary, Step, Verifier};
 use crate::files::steps::for_all;
+use crate::log_state::catalog::{Catalog, checkpoint_path};
 use crate::values::snapshot::fault::SnapshotFault;
 use crate::values::snapshot::head::{Inspected, SnapshotHead};
 use bytes::BytesMut;

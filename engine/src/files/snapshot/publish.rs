@@ -7,10 +7,10 @@
 //! Order: read the file again and verify it; fsync; check the id; rename;
 //! fsync the directory. A crash leaves a `.part` file, which the next open removes, or the complete snapshot.
 
-use crate::contents::catalog::checkpoint_path;
 use crate::files::snapshot::batches::verify_records;
 use crate::files::snapshot::complete::SnapshotSummary;
 use crate::files::snapshot::inspect::verify;
+use crate::log_state::catalog::checkpoint_path;
 use crate::values::ids::SnapshotId;
 use crate::values::snapshot::fault::SnapshotFault;
 use kraftlog_io::{Disk, File, IoError, OpenHow};

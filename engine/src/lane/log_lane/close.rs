@@ -13,7 +13,7 @@ use kraftlog_io::IoError;
 impl LogLane {
     /// The steps of close, at the end of the lane.
     pub(crate) async fn close(&mut self) -> Result<CloseReport, LogError> {
-        let written = self.shared.contents.with(|contents| contents.active().bytes);
+        let written = self.shared.log_state.with(|state| state.active().bytes);
         let trimmed = self.trim(written).await;
         let left = if trimmed.is_ok() { self.write_small_files().await } else { Ok(()) };
 
@@ -26,7 +26,7 @@ impl LogLane {
 
         tracing::info!(target: target!(), path = %self.shared.part_dir.display(), clean = left.is_ok(), "log closed");
         Ok(CloseReport {
-            durable_end: self.shared.contents.view().durable_end,
+            durable_end: self.shared.log_state.view().durable_end,
             segment_bytes: written,
             clean: left.is_ok(),
             not_clean_because: left.err().map(|cause| format!("{cause}: {}", cause.cause)),
@@ -35,15 +35,15 @@ impl LogLane {
 
     async fn trim(&mut self, written: u64) -> Result<(), IoError> {
         self.fence_if_segment_changed().await?;
-        self.trim_and_look(written).await
+        self.trim_and_check(written).await
     }
 
     async fn write_small_files(&mut self) -> Result<(), IoError> {
         self.active
-            .write_indexes(&self.shared.contents)
+            .write_indexes(&self.shared.log_state)
             .await
             .inspect_err(|cause| self.fence_if_unknown(cause))?;
-        if self.shared.contents.with(|contents| self.epochs_are_missing(contents)) {
+        if self.shared.log_state.with(|state| self.epochs_are_missing(state)) {
             self.write_epochs().await?;
         }
         self.update_marker().await?;

@@ -44,16 +44,16 @@
 //! A call that both writes and syncs does not tell which of the two has failed, so each error fences the log, even `ENOSPC`.
 //! The call needs new space only if the file shares blocks, as after `cp --reflink` on xfs.
 
-use crate::contents::checked::BatchSummary;
 use crate::files::batch_start::start_to_sync_first;
+use crate::lane::commit_delay::Expected;
 use crate::lane::log_lane::roll::must_roll;
-use crate::lane::patience::Expected;
 use crate::lane::shared::appends::AppendOp;
 use crate::lane::shared::failure::{Failed, Failure};
 use crate::lane::shared::ops::LogOp;
 use crate::lane::shared::order::Order;
 use crate::lane::shared::quorum_events::VoterSource;
 use crate::lane::shared::state::LogLane;
+use crate::log_state::checked::BatchSummary;
 use crate::metrics::Metrics;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::append::AppendError;
@@ -105,7 +105,7 @@ impl LogLane {
                 self.shared.metrics.sync_latency.record(spent);
                 self.shared.metrics.writes.durable(begun, now);
                 self.shared.fastest_commit.add(u64::try_from(spent.as_nanos()).unwrap_or(u64::MAX));
-                self.patience.synced(spent);
+                self.commit_delay.synced(spent);
                 self.state_file.appended(group.bytes as u64, spent, now);
                 if self.changes_quorum(group) {
                     self.shared.report_voters(VoterSource::Record);
@@ -145,8 +145,8 @@ impl LogLane {
     /// Also returns how many appends of its last operation belong to the group.
     fn select_group(&self) -> (Group, usize) {
         let config = &self.shared.config;
-        self.shared.contents.with(|contents| {
-            let active = contents.active();
+        self.shared.log_state.with(|state| {
+            let active = state.active();
             let mut group = Group { ops: 0, bytes: 0, position: active.bytes, needs_roll: false };
             let (mut calls, mut calls_of_last) = (0, 0);
 
@@ -191,7 +191,7 @@ impl LogLane {
     /// Does everything that a group needs before it is written. `None` if it failed; then its clients have the error.
     async fn prepare(&mut self, mut group: Group, now: Duration) -> Option<Group> {
         move_to_helper().await;
-        if let Err(cause) = self.look_before_group(now).await {
+        if let Err(cause) = self.check_before_group(now).await {
             // Nothing was written, and what is in the file may belong to another process: it is not truncated.
             let first = self.first_append(group);
             self.fail_group(first, cause);
@@ -250,11 +250,11 @@ impl LogLane {
     async fn write_and_sync(&mut self, group: Group) -> Result<(), AppendSyncError> {
         let take_bytes = |op: &mut AppendOp| Bytes::from(std::mem::take(&mut op.bytes));
         let bufs = &Vec::from_iter(appends_mut(&mut self.pending).take(group.ops).map(take_bytes))[..];
-        let (contents, pending) = (&self.shared.contents, &self.pending);
+        let (state, pending) = (&self.shared.log_state, &self.pending);
         let ops = || appends(pending).zip(bufs);
 
         // A call that writes and syncs makes only its own bytes durable.
-        debug_assert_eq!(contents.view().durable_end, contents.view().end, "an earlier group is not durable");
+        debug_assert_eq!(state.view().durable_end, state.view().end, "an earlier group is not durable");
 
         let file = &self.active.file;
         if let Some(start) = start_to_sync_first(group.position, &bufs[0])
@@ -265,12 +265,12 @@ impl LogLane {
 
         let is_one_step = self.is_one_step(group);
         let publish = || {
-            contents.progress(|contents| {
-                contents.has_unwritten_group = is_one_step;
-                ops().for_each(|(op, bytes)| contents.append(bytes.clone(), &op.batches));
+            state.progress(|state| {
+                state.has_unwritten_group = is_one_step;
+                ops().for_each(|(op, bytes)| state.append(bytes.clone(), &op.batches));
 
-                let end = contents.ends().end;
-                if let (Some(times), Some((first, _))) = (contents.commit_times(), ops().next()) {
+                let end = state.ends().end;
+                if let (Some(times), Some((first, _))) = (state.commit_times(), ops().next()) {
                     times.add_group(end, first.called);
                 }
             });
@@ -278,7 +278,7 @@ impl LogLane {
 
         if is_one_step {
             // `join` polls in order. Publish first, because a plain write blocks this thread. A task yields before
-            // that, so that its ring already works while the contents change.
+            // that, so that its ring already works while the log's state change.
             let published = yield_task().map(|()| publish());
             let ((), durable) = join(published, file.append_and_sync(group.position, bufs, None)).await;
             // Readers may have the group, so no failure can take it back.
@@ -290,15 +290,15 @@ impl LogLane {
         }
 
         self.active.wrote_group(bufs, group.end());
-        contents.progress(|contents| {
+        state.progress(|state| {
             for (op, _) in ops() {
                 // What the leader of these records has committed is committed here too, up to the end of what it sent.
                 if let Some(high_watermark) = op.high_watermark() {
-                    contents.quorum_committed(high_watermark, op.appended.end());
+                    state.quorum_committed(high_watermark, op.appended.end());
                 }
             }
-            contents.synced(contents.ends().end);
-            self.shared.record_commits(contents);
+            state.synced(state.ends().end);
+            self.shared.record_commits(state);
         });
         Ok(())
     }
@@ -326,7 +326,7 @@ impl LogLane {
         move_to_helper().await;
         if self.shared.fenced().is_none() {
             // Otherwise, complete batches of the failed write could follow a later one and look valid.
-            let written = self.shared.contents.with(|contents| contents.active().bytes);
+            let written = self.shared.log_state.with(|state| state.active().bytes);
             if let Err(cause) = self.active.cut_back(written).await {
                 self.shared.fence(cause);
             }
@@ -364,7 +364,7 @@ impl LogLane {
         });
         self.pending = rest;
         self.shared.report_role();
-        self.shared.contents.wake_all();
+        self.shared.log_state.wake_all();
 
         let later = match &error {
             AppendError::Fenced(fenced) => AppendError::Fenced(fenced.clone()),
@@ -384,7 +384,7 @@ impl LogLane {
         let (Some(first), Some(last)) = (failed.first(), failed.last()) else {
             unreachable!("a failure has an append")
         };
-        if self.shared.contents.change_quietly(|contents| contents.stop_counting(last.appended.epoch)) {
+        if self.shared.log_state.change_quietly(|state| state.stop_counting(last.appended.epoch)) {
             order.end_leadership();
         }
 
@@ -399,7 +399,7 @@ impl LogLane {
 
     /// Log end and newest epoch of what is written.
     pub(crate) fn written_end(&self) -> (Offset, Epoch) {
-        self.shared.contents.with(|contents| (contents.ends().end, contents.last_epoch()))
+        self.shared.log_state.with(|state| (state.ends().end, state.last_epoch()))
     }
 }
 

@@ -37,7 +37,7 @@ impl LogLane {
         });
 
         self.shared.report_role();
-        self.shared.contents.wake_all();
+        self.shared.log_state.wake_all();
         begun
     }
 
@@ -59,9 +59,9 @@ impl LogLane {
             return Err(ElectionError::HasLeader { given: op.epoch, leader });
         }
 
-        let epochs = self.shared.contents.with(|contents| {
-            let mut epochs = contents.epochs().clone();
-            epochs.assign(op.epoch, contents.ends().end);
+        let epochs = self.shared.log_state.with(|log_state| {
+            let mut epochs = log_state.epochs().clone();
+            epochs.assign(op.epoch, log_state.ends().end);
             epochs
         });
         let text = epochs_file::format(epochs.entries());
@@ -75,7 +75,7 @@ impl LogLane {
             }
             Err(cause) => return Err(self.not_begun(cause)),
         }
-        self.shared.contents.change_quietly(|contents| contents.begin_epoch(op.epoch));
+        self.shared.log_state.change_quietly(|log_state| log_state.begin_epoch(op.epoch));
         self.vote.begun(op.epoch);
         tracing::info!(target: target!(), node = self.shared.node(), epoch = %op.epoch, "epoch begun as leader");
         Ok(())

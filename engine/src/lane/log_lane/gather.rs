@@ -1,11 +1,11 @@
 //! The wait for the clients that the last group has answered, so that their next appends share one sync.
 //!
 //! The lane sleeps in this wait only on a busy machine, because a wake-up takes about as long as the wait itself. Otherwise it lets other threads run and
-//! looks at the queue again, so one processor is enough. `lane/patience.rs` limits the time.
+//! looks at the queue again, so one processor is enough. `lane/commit_delay.rs` limits the time.
 //!
 //! The wait changes nothing on the disk, and no order. It ends as soon as anything other than an append is queued.
 
-use crate::lane::patience::Wait;
+use crate::lane::commit_delay::Wait;
 use crate::lane::shared::ops::LogOp;
 use crate::lane::shared::state::LogLane;
 use kraftlog_io::task::yield_task;
@@ -55,10 +55,10 @@ impl LogLane {
     /// Waits for the expected appends, if that is likely to pay.
     pub(crate) async fn gather(&mut self) {
         let Some(expected) = self.expected.take() else { return };
-        let mut looked_at = self.shared.rt.monotonic();
-        let since_answers = looked_at.saturating_sub(expected.since);
-        let may_yield = self.patience.may_yield(since_answers);
-        let sleep_max = self.patience.sleep_max(expected.appends, since_answers).filter(|_| !may_yield);
+        let mut checked_at = self.shared.rt.monotonic();
+        let since_answers = checked_at.saturating_sub(expected.since);
+        let may_yield = self.commit_delay.may_yield(since_answers);
+        let sleep_max = self.commit_delay.sleep_max(expected.appends, since_answers).filter(|_| !may_yield);
         if !may_yield && sleep_max.is_none() {
             return;
         }
@@ -69,7 +69,7 @@ impl LogLane {
         }
 
         // The lane writes `leader-epoch-checkpoint` only when nothing is pending. After a wait, that might never be the case.
-        if gathered.appends == 0 && self.shared.contents.with(|contents| self.epochs_are_missing(contents)) {
+        if gathered.appends == 0 && self.shared.log_state.with(|state| self.epochs_are_missing(state)) {
             return;
         }
 
@@ -77,7 +77,7 @@ impl LogLane {
         if let Some(time) = sleep_max {
             return self.sleep_for_clients(wait, time).await;
         }
-        while gathered.bytes < bytes_max && self.patience.may_continue(&wait) {
+        while gathered.bytes < bytes_max && self.commit_delay.may_continue(&wait) {
             self.shared.rt.yield_now().await;
             gathered = self.gathered();
             if gathered.has_other {
@@ -86,10 +86,10 @@ impl LogLane {
             }
 
             let now = self.shared.rt.monotonic();
-            wait.advance(now.saturating_sub(looked_at), gathered.appends);
-            looked_at = now;
+            wait.advance(now.saturating_sub(checked_at), gathered.appends);
+            checked_at = now;
         }
-        self.patience.waited(&wait);
+        self.commit_delay.waited(&wait);
     }
 
     async fn sleep_for_clients(&mut self, mut wait: Wait, time: Duration) {
@@ -105,7 +105,7 @@ impl LogLane {
         let gathered = self.gathered();
         if !gathered.has_other {
             wait.advance(time, gathered.appends);
-            self.patience.slept(&wait);
+            self.commit_delay.slept(&wait);
         }
     }
 

@@ -40,8 +40,8 @@ impl LogLane {
             return Some(config.is_alone);
         }
 
-        let voters = self.shared.contents.with(|contents| {
-            voter_ids(contents.control().last_voters().map(|(_, set)| set), config, self.vote.state())
+        let voters = self.shared.log_state.with(|log_state| {
+            voter_ids(log_state.control().last_voters().map(|(_, set)| set), config, self.vote.state())
         });
         let membership = Membership { node_id: self.node_id, voters: &voters };
         membership.is_voter().map(|_| membership.is_only_voter())

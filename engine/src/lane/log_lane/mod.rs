@@ -1,7 +1,7 @@
 //! The log lane makes all ordered changes of a directory: `run` has its loop, and each other file the steps of one change.
 //!
 //! The thread `kraftlog-log` runs this code. While it sleeps, a client that waits for its append may run `commit` and what that
-//! calls. It locks its queue first, then the contents, and neither during I/O.
+//! calls. It locks its queue first, then the log's state, and neither during I/O.
 //!
 //! With a [task](kraftlog_io::task), the lane sleeps, gathers, and answers there. So each step whose work is not limited by the size of a group,
 //! or that closes a file, must begin with `move_to_helper`.

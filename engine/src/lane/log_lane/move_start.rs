@@ -4,9 +4,9 @@
 //! writes `kraftlog.state` and `leader-epoch-checkpoint`. The [cleaning lane](crate::lane::cleaning_lane) decides what is old,
 //! checks the snapshot before this, and removes the files afterwards.
 
-use crate::contents::removal::{Removed, move_start};
 use crate::lane::shared::ops::Lend;
 use crate::lane::shared::state::{LogLane, Spare};
+use crate::log_state::removal::{Removed, move_start};
 use crate::values::ids::SnapshotId;
 use crate::values::outcome::log_error::LogError;
 use kraftlog_io::{IoError, IoErrorKind};
@@ -32,10 +32,10 @@ impl LogLane {
         let snapshots = &self.shared.snapshots;
         let now = self.shared.rt.monotonic();
         let is_fetched = |id: &SnapshotId| snapshots.is_fetched(*id, now);
-        let before = self.shared.contents.view().start;
-        let removed = self.shared.contents.change(|contents| move_start(contents, id, is_fetched))?;
+        let before = self.shared.log_state.view().start;
+        let removed = self.shared.log_state.change(|state| move_start(state, id, is_fetched))?;
         removed.snapshots.iter().for_each(|id| snapshots.forgotten(*id));
-        let has_moved = self.shared.contents.view().start > before;
+        let has_moved = self.shared.log_state.view().start > before;
         if has_moved || !removed.segments.is_empty() || !removed.snapshots.is_empty() {
             self.record_start().await;
         }
@@ -45,8 +45,7 @@ impl LogLane {
 
     /// A log that is alone gives up its last segment, too, if all its records go and the disk is nearly full.
     async fn roll_for_space(&mut self, id: SnapshotId) {
-        let (end, bytes) =
-            self.shared.contents.with(|contents| (contents.ends().end, contents.active().bytes));
+        let (end, bytes) = self.shared.log_state.with(|state| (state.ends().end, state.active().bytes));
         if !self.shared.config.is_alone || id.end_offset != end {
             return;
         }

@@ -1,7 +1,7 @@
 //! Writes and removes the file that marks a new voter. `quorum/election/new_voter.rs` has its rules.
 
-use crate::contents::vote::{Forgotten, NEW_VOTER_FILE, NewVoterMark};
 use crate::lane::shared::state::LogLane;
+use crate::log_state::vote::{Forgotten, NEW_VOTER_FILE, NewVoterMark};
 use crate::values::outcome::election_error::ElectionError;
 use kraftlog_io::IoError;
 use kraftlog_io::disk::remove_if_exists;

@@ -11,10 +11,10 @@
 //!
 //! If records may be lost, the lane replaces `kraftlog.state` one last time. The next open then knows what was acknowledged.
 
-use crate::contents::state::STATE_FILE;
-use crate::files::foreign_change::{ForeignChange, Look};
+use crate::files::foreign_change::{ForeignChange, SegmentCheck};
 use crate::files::steps::FILE_MODE;
 use crate::lane::shared::state::LogLane;
+use crate::log_state::state::STATE_FILE;
 use crate::values::error::reason;
 use crate::values::target::target;
 use kraftlog_codecs::names;
@@ -27,41 +27,42 @@ const LOOK_EVERY: Duration = Duration::from_millis(1);
 
 impl LogLane {
     /// Checks the active segment, if the last check is too old. Returns false if the segment has changed, or
-    /// after an error. [`look_before_group`](LogLane::look_before_group) then repeats the check, and reports
+    /// after an error. [`check_before_group`](LogLane::check_before_group) then repeats the check, and reports
     /// the cause.
     ///
     /// Call this only for a group that fits into preallocated space. The file then has zeros after its data.
     /// A Kafka node truncates these zeros when it opens the log, and appends only later. So one check in
     /// [`LOOK_EVERY`] notices that node before it appends.
     pub(crate) async fn seems_unchanged(&mut self, written: u64, now: Duration) -> bool {
-        if self.has_looked_recently(now) {
+        if self.has_checked_recently(now) {
             return true;
         }
 
         // On the heap, so that the future of the appends between two looks stays small.
-        let is_unchanged = matches!(Box::pin(self.active.find_change(written, Look::Full)).await, Ok(None));
+        let is_unchanged =
+            matches!(Box::pin(self.active.find_change(written, SegmentCheck::Full)).await, Ok(None));
         if is_unchanged {
-            self.looked_at = Some(now);
+            self.checked_at = Some(now);
         }
         is_unchanged
     }
 
     /// As [`fence_if_segment_changed`](LogLane::fence_if_segment_changed), for a group that may extend the
     /// file or roll the segment. It leaves out the name of the file if the last full check is recent.
-    pub(crate) async fn look_before_group(&mut self, now: Duration) -> Result<(), IoError> {
-        if self.has_looked_recently(now) {
-            return self.fence_if_changed(Look::Short).await;
+    pub(crate) async fn check_before_group(&mut self, now: Duration) -> Result<(), IoError> {
+        if self.has_checked_recently(now) {
+            return self.fence_if_changed(SegmentCheck::Short).await;
         }
 
-        self.fence_if_changed(Look::Full).await?;
-        self.looked_at = Some(now);
+        self.fence_if_changed(SegmentCheck::Full).await?;
+        self.checked_at = Some(now);
         Ok(())
     }
 
     /// Fences the log if another process has changed the active segment. What that process has written stays
     /// in the file. If the check itself fails, the log can still be used.
     pub(crate) async fn fence_if_segment_changed(&mut self) -> Result<(), IoError> {
-        self.fence_if_changed(Look::Full).await
+        self.fence_if_changed(SegmentCheck::Full).await
     }
 
     /// Fences the log if its path now leads to another directory, or to none. The log must not create a file
@@ -81,20 +82,20 @@ impl LogLane {
             if is_gone(cause)
                 && let Some(lease) = self.shared.lease.upgrade()
             {
-                lease.folder_is_lost(self.shared.contents.view().durable_end);
+                lease.folder_is_lost(self.shared.log_state.view().durable_end);
             }
         })
     }
 
-    fn has_looked_recently(&self, now: Duration) -> bool {
-        self.looked_at.is_some_and(|at| now.saturating_sub(at) < LOOK_EVERY) && !self.active.needs_look()
+    fn has_checked_recently(&self, now: Duration) -> bool {
+        self.checked_at.is_some_and(|at| now.saturating_sub(at) < LOOK_EVERY) && !self.active.needs_check()
     }
 
-    async fn fence_if_changed(&mut self, look: Look) -> Result<(), IoError> {
+    async fn fence_if_changed(&mut self, check: SegmentCheck) -> Result<(), IoError> {
         if let Some(fenced) = self.shared.fenced() {
             return Err(fenced.cause.clone());
         }
-        let Some(change) = self.find_change(look).await? else { return Ok(()) };
+        let Some(change) = self.find_change(check).await? else { return Ok(()) };
 
         if change.may_lose_records() {
             self.record_acknowledged().await;
@@ -102,10 +103,10 @@ impl LogLane {
         Err(self.shared.fence(change.into_error(self.active.file.path())).cause)
     }
 
-    async fn find_change(&mut self, look: Look) -> Result<Option<ForeignChange>, IoError> {
+    async fn find_change(&mut self, check: SegmentCheck) -> Result<Option<ForeignChange>, IoError> {
         let (end, written) =
-            self.shared.contents.with(|contents| (contents.ends().end, contents.active().bytes));
-        let change = self.active.find_change(written, look).await?;
+            self.shared.log_state.with(|log_state| (log_state.ends().end, log_state.active().bytes));
+        let change = self.active.find_change(written, check).await?;
         if change.is_some() || !self.active.seems_complete(written) {
             return Ok(change);
         }

@@ -1,8 +1,8 @@
 //! How long the log lane sleeps while nothing is queued: until it can write zeros, or until `kraftlog.state` is due. Without such work,
 //! it has no timer.
 
-use crate::contents::log::Contents;
 use crate::lane::shared::state::{LogLane, PauseFor, Spare};
+use crate::log_state::log::LogState;
 use kraftlog_io::BoxFuture;
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ impl LogLane {
         pause: &'a mut Option<Pause>,
     ) -> Option<&'a mut BoxFuture<'static, ()>> {
         let (work, written) =
-            self.shared.contents.with(|contents| (self.work_after_pause(contents), contents.active().bytes));
+            self.shared.log_state.with(|state| (self.work_after_pause(state), state.active().bytes));
         if std::mem::replace(&mut self.pause_for, work) != work {
             *pause = None;
         }
@@ -41,7 +41,7 @@ impl LogLane {
 
     /// Writes zeros if the pause was for them, and nothing was appended during it.
     pub(crate) async fn end_pause(&mut self, pause: &mut Option<Pause>) {
-        let written = self.shared.contents.with(|contents| contents.active().bytes);
+        let written = self.shared.log_state.with(|state| state.active().bytes);
         let was_quiet = pause.take().is_some_and(|pause| pause.written == written);
         if self.pause_for.take() == Some(PauseFor::Zeros)
             && was_quiet
@@ -52,16 +52,16 @@ impl LogLane {
     }
 
     /// True if the timer of the sleeping lane is too late for the work that waits now.
-    pub(crate) fn needs_other_pause(&self, contents: &Contents) -> bool {
-        self.pause_for != Some(PauseFor::Zeros) && self.work_after_pause(contents) != self.pause_for
+    pub(crate) fn needs_other_pause(&self, state: &LogState) -> bool {
+        self.pause_for != Some(PauseFor::Zeros) && self.work_after_pause(state) != self.pause_for
     }
 
     /// The work with the shortest pause.
-    fn work_after_pause(&self, contents: &Contents) -> Option<PauseFor> {
+    fn work_after_pause(&self, state: &LogState) -> Option<PauseFor> {
         if self.shared.fenced().is_some() {
             return None;
         }
-        if self.active.missing_zeros(contents.active().bytes, &self.shared.config).is_some()
+        if self.active.missing_zeros(state.active().bytes, &self.shared.config).is_some()
             && matches!(self.spare, Spare::NotKept | Spare::Complete)
         {
             return Some(PauseFor::Zeros);

@@ -23,9 +23,6 @@
 //! Open then keeps the old log, and replaces `kraftlog.state` with one that has no intent. On a full disk, the next append does
 //! that before it writes.
 
-use crate::contents::catalog::checkpoint_path;
-use crate::contents::removal::replace;
-use crate::contents::state::STATE_FILE;
 use crate::files::active_segment::ActiveSegment;
 use crate::files::snapshot::publish::{publish, sync_copied};
 use crate::files::steps::remove_segment;
@@ -36,6 +33,9 @@ use crate::lane::shared::quorum_events::VoterSource;
 use crate::lane::shared::received::{Belongs, check_received, is_ahead};
 use crate::lane::shared::snapshots::check_is_newer;
 use crate::lane::shared::state::LogLane;
+use crate::log_state::catalog::checkpoint_path;
+use crate::log_state::removal::replace;
+use crate::log_state::state::STATE_FILE;
 use crate::values::error::reason;
 use crate::values::ids::{Offset, SnapshotId};
 use crate::values::snapshot::error::SnapshotError;
@@ -98,12 +98,12 @@ impl LogLane {
         if let Some(leading) = self.shared.log_queue.with(|order, _| order.leading) {
             return Err(SnapshotError::IsLeader { epoch: leading.epoch });
         }
-        self.shared.contents.with(|contents| {
-            let is_latest = contents.snapshots().latest() == Some(id);
-            if !is_latest || !is_ahead(id, contents.last_written_epoch(), contents.ends().end) {
+        self.shared.log_state.with(|log_state| {
+            let is_latest = log_state.snapshots().latest() == Some(id);
+            if !is_latest || !is_ahead(id, log_state.last_written_epoch(), log_state.ends().end) {
                 return Ok(Belongs::InLog);
             }
-            let committed = contents.lowest_end();
+            let committed = log_state.lowest_end();
             if id.end_offset < committed {
                 Err(SnapshotError::Committed { id, committed })
             } else {
@@ -114,7 +114,7 @@ impl LogLane {
 
     /// A log cannot start inside of a batch, as it would when the records before the snapshot's end are removed.
     async fn check_end(&mut self, id: SnapshotId) -> Result<(), SnapshotError> {
-        if id.end_offset == self.shared.contents.view().start {
+        if id.end_offset == self.shared.log_state.view().start {
             return Ok(());
         }
         let found = self.find_end(id.end_offset).await;
@@ -128,10 +128,10 @@ impl LogLane {
         let Some((part, _)) = &snapshot.received else { return Ok(()) };
         let published = publish(&*self.disk, &self.shared.part_dir, part).await;
         published.map_err(|cause| self.failed_to_install(cause))?;
-        self.shared.contents.change(|contents| {
-            contents.add_snapshot(snapshot.id, snapshot.bytes);
+        self.shared.log_state.change(|log_state| {
+            log_state.add_snapshot(snapshot.id, snapshot.bytes);
             // A leader has only snapshots of committed records.
-            contents.raise_high_watermark(snapshot.id.end_offset);
+            log_state.raise_high_watermark(snapshot.id.end_offset);
         });
         self.shared.snapshots.verified(snapshot.id);
         start_cleaning_if_needed(&self.shared);
@@ -140,19 +140,19 @@ impl LogLane {
     }
 
     async fn replace_log(&mut self, snapshot: &VerifiedSnapshot) -> Result<(), SnapshotError> {
-        let (id, was) = (snapshot.id, self.shared.contents.view());
+        let (id, was) = (snapshot.id, self.shared.log_state.view());
         let spare = self.active.spare_handles(&*self.disk).await;
         let spare = spare.map_err(|cause| self.failed_to_install(cause))?;
         // From now on, no record becomes committed that the snapshot does not contain.
         let end = id.end_offset.min(was.end);
-        let prepared = self.shared.contents.change_quietly(|contents| contents.prepare_truncation(end));
+        let prepared = self.shared.log_state.change_quietly(|log_state| log_state.prepare_truncation(end));
         prepared.map_err(|committed| SnapshotError::Committed { id, committed })?;
         if let Err(cause) = self.publish_with_intent(snapshot).await {
-            self.shared.contents.change_quietly(|contents| contents.keep_end());
+            self.shared.log_state.change_quietly(|log_state| log_state.keep_end());
             return Err(self.failed_to_install(cause));
         }
         let removed =
-            self.shared.contents.change(|contents| replace(contents, id, &snapshot.head, snapshot.bytes));
+            self.shared.log_state.change(|log_state| replace(log_state, id, &snapshot.head, snapshot.bytes));
         self.shared.report_voters(VoterSource::Snapshot);
         self.has_removed_epochs = true;
         self.shared.snapshots.verified(id);

@@ -3,11 +3,11 @@
 //! Order: truncate the reserve of the old segment and sync it; create the new files; sync the directory; usually `kraftlog.state`; then
 //! the first write. A crash leaves the old segment complete, and perhaps an empty new one.
 
-use crate::contents::segment::{INDEX_ENTRIES_MAX, Segment, TIME_ENTRIES_MAX};
 use crate::files::active_segment::ActiveSegment;
 use crate::files::steps::{now_ms, remove_segment};
 use crate::lane::shared::appends::Part;
 use crate::lane::shared::state::LogLane;
+use crate::log_state::segment::{INDEX_ENTRIES_MAX, Segment, TIME_ENTRIES_MAX};
 use crate::metrics::Metrics;
 use crate::values::config::LogConfig;
 use crate::values::error::fences;
@@ -55,13 +55,13 @@ impl LogLane {
         fields(base, bytes)
     )]
     pub(crate) async fn roll(&mut self) -> Result<(), IoError> {
-        let (written, base) = self.shared.contents.change_quietly(|contents| {
-            contents.active_segment_mut().indexer.add_time();
-            (contents.active().bytes, contents.ends().end)
+        let (written, base) = self.shared.log_state.change_quietly(|state| {
+            state.active_segment_mut().indexer.add_time();
+            (state.active().bytes, state.ends().end)
         });
         tracing::Span::current().record("base", base.0).record("bytes", written);
         self.write_index_entries().await?;
-        self.trim_and_look(written).await?;
+        self.trim_and_check(written).await?;
         self.fence_if_other_dir().await?;
 
         let shared = &self.shared;
@@ -81,14 +81,14 @@ impl LogLane {
         disk.sync_dir(part_dir).await.inspect_err(|cause| self.fence_if_unknown(cause))?;
         self.active = next;
         self.state_file.rolled();
-        shared.contents.change_quietly(|contents| contents.roll());
+        shared.log_state.change_quietly(|state| state.roll());
         Metrics::add(&shared.metrics.segments_rolled, 1);
         tracing::debug!(target: target!(), %base, "new segment");
         Ok(())
     }
 
     /// Gives the active segment its exact length. The look after that is the last one at this file.
-    pub(crate) async fn trim_and_look(&mut self, written: u64) -> Result<(), IoError> {
+    pub(crate) async fn trim_and_check(&mut self, written: u64) -> Result<(), IoError> {
         self.active.trim_and_sync(written).await.inspect_err(|cause| self.fence_if_unknown(cause))?;
         self.fence_if_segment_changed().await
     }

@@ -4,11 +4,11 @@
 //! runs alone. While the lane sleeps, a client that waits may borrow it to write its own append (see `log/append_until_durable.rs`).
 //!
 //! The lane's state (`lane/shared/state.rs`) has only what the lane itself needs; what the log is, is in
-//! [`Contents`](crate::contents::log::Contents).
+//! [`LogState`](crate::log_state::log::LogState).
 
-use crate::contents::log::Contents;
 use crate::lane::shared::ops::LogOp;
 use crate::lane::shared::state::{LogLane, Shared};
+use crate::log_state::log::LogState;
 use crate::sync::queue::Woken;
 use crate::values::error::{QueueClosed, reason};
 use crate::values::target::target;
@@ -72,7 +72,7 @@ impl LogLane {
         }
         // A client that borrows the lane leaves these files to the lane's own task.
         self.write_due_files().await;
-        if self.shared.contents.with(|contents| self.lacks_epochs(contents)) {
+        if self.shared.log_state.with(|log_state| self.lacks_epochs(log_state)) {
             move_to_helper().await;
             let _ = self.write_epochs().await;
         }
@@ -92,17 +92,17 @@ impl LogLane {
 
     fn has_more(&self) -> bool {
         !self.pending.is_empty()
-            || self.shared.contents.with(|contents| {
+            || self.shared.log_state.with(|log_state| {
                 // The time of this append saves another look at the clock.
-                self.has_due_files(contents, self.state_file.appended_at)
-                    || self.lacks_epochs(contents)
-                    || self.needs_other_pause(contents)
+                self.has_due_files(log_state, self.state_file.appended_at)
+                    || self.lacks_epochs(log_state)
+                    || self.needs_other_pause(log_state)
             })
     }
 
     /// True if `leader-epoch-checkpoint` lacks an epoch and can be written.
-    fn lacks_epochs(&self, contents: &Contents) -> bool {
-        self.epochs_are_missing(contents) && self.shared.fenced().is_none()
+    fn lacks_epochs(&self, log_state: &LogState) -> bool {
+        self.epochs_are_missing(log_state) && self.shared.fenced().is_none()
     }
 
     /// Moves what is queued to the pending operations. True if an operation keeps appends out

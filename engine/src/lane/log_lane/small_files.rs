@@ -3,10 +3,10 @@
 //! They follow the commits, after the tickets are resolved. `kraftlog.state` is also replaced when a read finds damage, and at open and
 //! close. `lane/shared/state_file.rs` has its other times.
 
-use crate::contents::log::Contents;
-use crate::contents::state::{STATE_FILE, State};
 use crate::files::steps::FILE_MODE;
 use crate::lane::shared::state::LogLane;
+use crate::log_state::log::LogState;
+use crate::log_state::state::{STATE_FILE, State};
 use crate::metrics::Metrics;
 use crate::recover::apply::cut_copies::empty_cut_dir;
 use crate::values::error::{fences, reason};
@@ -21,16 +21,16 @@ use std::time::Duration;
 
 impl LogLane {
     /// True if [`write_due_files`](LogLane::write_due_files) would write something.
-    pub(crate) fn has_due_files(&self, contents: &Contents, now: Duration) -> bool {
+    pub(crate) fn has_due_files(&self, log_state: &LogState, now: Duration) -> bool {
         // A log that was fenced during a truncation has fewer index entries than its file.
         self.shared.fenced().is_none()
-            && (self.active.has_many_index_entries(contents) || self.state_file.is_due(now))
+            && (self.active.has_many_index_entries(log_state) || self.state_file.is_due(now))
     }
 
     /// Writes the index entries of many appends, and replaces an old `kraftlog.state`.
     pub(crate) async fn write_due_files(&mut self) {
         let now = self.shared.rt.monotonic();
-        if !self.shared.contents.with(|contents| self.has_due_files(contents, now)) {
+        if !self.shared.log_state.with(|log_state| self.has_due_files(log_state, now)) {
             return;
         }
 
@@ -43,7 +43,7 @@ impl LogLane {
 
     /// Writes the index entries of the last appends. If it fails, they stay in memory. Only an unknown outcome is an error, and fences the log.
     pub(crate) async fn write_index_entries(&mut self) -> Result<(), IoError> {
-        let Err(error) = self.active.write_indexes(&self.shared.contents).await else { return Ok(()) };
+        let Err(error) = self.active.write_indexes(&self.shared.log_state).await else { return Ok(()) };
         if fences(&error) {
             self.shared.fence(error.clone());
             return Err(error);
@@ -81,13 +81,13 @@ impl LogLane {
     }
 
     /// True if `leader-epoch-checkpoint` lacks an epoch, or may have one too many.
-    pub(crate) fn epochs_are_missing(&self, contents: &Contents) -> bool {
-        contents.epochs().last() != self.epochs_on_disk || self.has_removed_epochs
+    pub(crate) fn epochs_are_missing(&self, log_state: &LogState) -> bool {
+        log_state.epochs().last() != self.epochs_on_disk || self.has_removed_epochs
     }
 
     /// Replaces `leader-epoch-checkpoint` with the epochs of the log.
     pub(crate) async fn write_epochs(&mut self) -> Result<(), IoError> {
-        let epochs = self.shared.contents.with(|contents| contents.epochs().clone());
+        let epochs = self.shared.log_state.with(|log_state| log_state.epochs().clone());
         self.replace(names::LEADER_EPOCH_CHECKPOINT, &epochs_file::format(epochs.entries())).await?;
         (self.epochs_on_disk, self.has_removed_epochs) = (epochs.last(), false);
         Ok(())
@@ -111,15 +111,15 @@ impl LogLane {
     }
 
     /// The content of `kraftlog.state`, with a change.
-    pub(crate) fn state(&self, clean: bool, change: impl FnOnce(&Contents, &mut State)) -> String {
+    pub(crate) fn state(&self, clean: bool, change: impl FnOnce(&LogState, &mut State)) -> String {
         let checked_level =
             if self.shared.config.check_records { MetadataVersion::LATEST_TESTING.0 } else { 0 };
         let own_snapshot = self.shared.own_snapshot();
-        self.shared.contents.with(|contents| {
-            let mut state = State { own_snapshot, ..contents.state(clean, checked_level) };
+        self.shared.log_state.with(|log_state| {
+            let mut state = State { own_snapshot, ..log_state.state(clean, checked_level) };
             self.state_file.announced.write_to(&mut state);
             (state.damaged, state.is_shortened) = (self.damaged, Some(self.has_removed_epochs));
-            change(contents, &mut state);
+            change(log_state, &mut state);
             state.encode()
         })
     }
@@ -145,7 +145,7 @@ impl LogLane {
     pub(crate) async fn free_space(&mut self) -> Result<(), IoError> {
         // Another process may have appended to the reserve.
         self.fence_if_segment_changed().await?;
-        let written = self.shared.contents.with(|contents| contents.active().bytes);
+        let written = self.shared.log_state.with(|log_state| log_state.active().bytes);
         self.active.trim_and_sync(written).await.inspect_err(|cause| self.fence_if_unknown(cause))?;
         let emptied = empty_cut_dir(&*self.disk, &self.shared.part_dir).await;
         emptied.inspect_err(|cause| self.fence_if_unknown(cause))

@@ -69,7 +69,7 @@ impl LogLane {
         filled.inspect_err(|cause| self.fence_if_unknown(cause))?;
 
         // An epoch may have begun without space for this file.
-        if self.shared.contents.with(|contents| self.epochs_are_missing(contents)) {
+        if self.shared.log_state.with(|state| self.epochs_are_missing(state)) {
             self.write_epochs().await?;
         }
         self.spare = Spare::Complete;

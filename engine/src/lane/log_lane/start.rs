@@ -1,13 +1,9 @@
 //! At first, the log lane recovers the directory, makes the shared state, and starts the read lane.
 
-use crate::contents::epochs::EpochCache;
-use crate::contents::log::{Contents, Recovered};
-use crate::contents::state::STATE_FILE;
-use crate::contents::vote::{OwnId, RecordedVote};
 use crate::files::active_segment::ActiveSegment;
 use crate::files::dir::{LogLease, MetadataDir};
+use crate::lane::commit_delay::CommitDelay;
 use crate::lane::pace::FastestCommit;
-use crate::lane::patience::Patience;
 use crate::lane::read_lane;
 use crate::lane::shared::cleaning::Cleaning;
 use crate::lane::shared::failure::ReceivedFailures;
@@ -15,6 +11,10 @@ use crate::lane::shared::order::Order;
 use crate::lane::shared::snapshots::Snapshots;
 use crate::lane::shared::state::{LogLane, Shared, Spare};
 use crate::lane::shared::state_file::StateFile;
+use crate::log_state::epochs::EpochCache;
+use crate::log_state::log::{LogState, Recovered};
+use crate::log_state::state::STATE_FILE;
+use crate::log_state::vote::{OwnId, RecordedVote};
 use crate::metrics::Metrics;
 use crate::recover::apply::partition_dir::Apply;
 use crate::recover::decide::vanished_log::check_not_vanished;
@@ -22,11 +22,11 @@ use crate::recover::decide::voters::control_history;
 use crate::recover::read::found_dir::FoundDir;
 use crate::recover::run::{Recovery, offered, part_dir, recover};
 use crate::sync::OnceLock;
-use crate::sync::budget::Budget;
 use crate::sync::ending::Ending;
 use crate::sync::fence::Fence;
 use crate::sync::observed::Observed;
 use crate::sync::queue::Queue;
+use crate::sync::semaphore::Semaphore;
 use crate::values::config::{LogConfig, Role};
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::open_error::OpenError;
@@ -60,7 +60,7 @@ pub(crate) async fn start(
 
     let part_dir = part_dir(&**disk, dir.path()).await?;
     disk.keep_dir(&part_dir).await?;
-    let Recovery { found, survey, mut report, applied, own_id } =
+    let Recovery { found, scan_result, mut report, applied, own_id } =
         recover(&**disk, dir, &part_dir, &config).await?;
     config.node_id = own_id.known();
     if config.is_alone {
@@ -68,15 +68,15 @@ pub(crate) async fn start(
         (report.quorum_state_missing, report.outdated_vote) = (false, None);
     }
     let recovered = Recovered {
-        start: survey.plan.start,
-        end: survey.gathered.end,
+        start: scan_result.plan.start,
+        end: scan_result.gathered.end,
         committed: found.state.as_ref().map_or(Offset::ZERO, |state| state.committed),
         segments: applied.segments,
-        last: survey.gathered.last,
+        last: scan_result.gathered.last,
         epochs: EpochCache::new(applied.epochs),
-        control: control_history(&config, &survey)?,
-        marks: survey.gathered.marks.clone(),
-        snapshots: offered(&found.catalog, &survey),
+        control: control_history(&config, &scan_result)?,
+        marks: scan_result.gathered.marks.clone(),
+        snapshots: offered(&found.catalog, &scan_result),
     };
     let shared = shared(dir, lease, config, part_dir, recovered);
     if let Some(id) = found.state.as_ref().and_then(|state| state.own_snapshot) {
@@ -93,7 +93,7 @@ pub(crate) async fn start(
         lane.epochs_on_disk = Some(Epoch(last.epoch));
     }
     let bases: Vec<Offset> =
-        shared.contents.with(|contents| contents.segments().map(|segment| segment.base).collect());
+        shared.log_state.with(|log_state| log_state.segments().map(|segment| segment.base).collect());
     // If it waits for space, the lane writes it before the first append.
     let written = lane.write_state(false).await;
     report.note_if_disk_is_full(&shared.part_dir.join(STATE_FILE), 1, written)?;
@@ -105,8 +105,8 @@ pub(crate) async fn start(
         found: &found,
         report: &mut report,
     };
-    apply.clean_up(&survey.plan, &bases).await?;
-    let ends = shared.contents.view();
+    apply.clean_up(&scan_result.plan, &bases).await?;
+    let ends = shared.log_state.view();
     (report.start, report.end, report.segments) = (ends.start, ends.end, bases.len());
     Span::current().record("start", ends.start.0).record("end", ends.end.0);
     if report.is_quiet() {
@@ -129,9 +129,9 @@ fn shared(
     recovered: Recovered,
 ) -> Arc<Shared> {
     let fence = Arc::new(Fence::new());
-    let contents = Contents::new(recovered, config.tail_cache_bytes_max, Arc::clone(&fence));
-    let order = Order::new(contents.ends().end, contents.last_epoch());
-    let contents = Arc::new(Observed::new(contents));
+    let log_state = LogState::new(recovered, config.tail_cache_bytes_max, Arc::clone(&fence));
+    let order = Order::new(log_state.ends().end, log_state.last_epoch());
+    let log_state = Arc::new(Observed::new(log_state));
     Arc::new(Shared {
         rt: Arc::clone(dir.rt()),
         dir: dir.path().to_path_buf(),
@@ -141,11 +141,11 @@ fn shared(
         failures_received: ReceivedFailures::new(),
         read_queue: Queue::new(()),
         open_segments: read_lane::no_open_segments(),
-        budget: Arc::new(Budget::new(config.queue_bytes_max)),
-        snapshots: Snapshots::new(Arc::clone(&contents), dir.rt().monotonic()),
+        budget: Arc::new(Semaphore::new(config.queue_bytes_max)),
+        snapshots: Snapshots::new(Arc::clone(&log_state), dir.rt().monotonic()),
         cleaning: Cleaning::new(),
         fastest_commit: FastestCommit::new(),
-        contents,
+        log_state,
         metrics: Arc::new(Metrics::new(dir.backend().clone(), Arc::clone(dir.rt()))),
         fence,
         ending: Arc::new(Ending::new()),
@@ -173,7 +173,7 @@ fn lane(
         vote: RecordedVote::new(found.quorum.clone(), own_id),
         node_id: own_id.known().or(found.node_id.known()),
         has_marker: None,
-        epochs_on_disk: shared.contents.with(|contents| contents.epochs().last()),
+        epochs_on_disk: shared.log_state.with(|log_state| log_state.epochs().last()),
         has_removed_epochs: false,
         state_file: StateFile::default(),
         spare: if shared.config.is_alone { Spare::Short } else { Spare::NotKept },
@@ -182,8 +182,8 @@ fn lane(
         damaged: None,
         pending: VecDeque::new(),
         expected: None,
-        patience: Patience::default(),
-        looked_at: None,
+        commit_delay: CommitDelay::default(),
+        checked_at: None,
         borrowers_panic: None,
         pause_for: None,
         shared: Arc::clone(shared),

@@ -7,8 +7,6 @@
 //!
 //! From the call until the answer, no append is accepted, and appends that wait fail.
 
-use crate::contents::log::{Contents, NewEnd};
-use crate::contents::state::STATE_FILE;
 use crate::files::active_segment::ActiveSegment;
 use crate::files::batch_start::shorten_segment;
 use crate::files::segment_walk::Walk;
@@ -19,6 +17,8 @@ use crate::lane::shared::ops::{Asked, LogOp, TruncateTo};
 use crate::lane::shared::order::Order;
 use crate::lane::shared::quorum_events::VoterSource;
 use crate::lane::shared::state::LogLane;
+use crate::log_state::log::{LogState, NewEnd};
+use crate::log_state::state::STATE_FILE;
 use crate::recover::read::index_files::IndexFiles;
 use crate::values::error::reason;
 use crate::values::ids::Offset;
@@ -68,7 +68,7 @@ impl LogLane {
     ) -> Result<Offset, LogError> {
         let truncated = self.truncate(to, asked).await;
         self.continue_at_end(|order| order.holds -= 1);
-        self.shared.contents.wake_all();
+        self.shared.log_state.wake_all();
         truncated
     }
 
@@ -100,18 +100,18 @@ impl LogLane {
         if let Some(asked) = asked {
             self.check_asked(asked)?;
         }
-        let (end, wanted) = self.shared.contents.with(|contents| {
+        let (end, wanted) = self.shared.log_state.with(|log_state| {
             let wanted = match to {
                 TruncateTo::Offset(offset) => offset,
-                TruncateTo::EndOf(end) => contents.common_end(end),
+                TruncateTo::EndOf(end) => log_state.common_end(end),
             };
-            (contents.ends().end, wanted)
+            (log_state.ends().end, wanted)
         });
         let span = tracing::Span::current();
         span.record("was", end.0);
         if wanted >= end {
             span.record("end", end.0);
-            self.shared.contents.change_quietly(|contents| contents.forget_empty_epoch());
+            self.shared.log_state.change_quietly(|log_state| log_state.forget_empty_epoch());
             return Ok(end);
         }
         self.fence_if_segment_changed().await.map_err(|cause| self.not_truncated(cause))?;
@@ -123,16 +123,17 @@ impl LogLane {
         })?;
         span.record("end", to.offset.0);
         let spare = self.active.spare_handles(&*self.disk).await.map_err(LogError::NotTruncated)?;
-        let prepared = self.shared.contents.change_quietly(|contents| contents.prepare_truncation(to.offset));
+        let prepared =
+            self.shared.log_state.change_quietly(|log_state| log_state.prepare_truncation(to.offset));
         prepared.map_err(|committed| LogError::Committed { given: to.offset, committed })?;
         self.has_removed_epochs = true;
         self.state_file.announced.withdraw();
-        let state = self.state(false, |contents, state| contents.truncate_state(state, to));
+        let state = self.state(false, |log_state, state| log_state.truncate_state(state, to));
         if let Err(cause) = self.replace_or_free(STATE_FILE, &state).await {
-            self.shared.contents.change_quietly(|contents| contents.keep_end());
+            self.shared.log_state.change_quietly(|log_state| log_state.keep_end());
             return Err(self.not_truncated(cause));
         }
-        let removed = self.shared.contents.change(|contents| contents.truncate(to));
+        let removed = self.shared.log_state.change(|log_state| log_state.truncate(to));
         self.shared.report_voters(VoterSource::Truncation);
         self.shared.close_removed_files();
         drop(spare);
@@ -157,7 +158,7 @@ impl LogLane {
     fn check_asked(&self, asked: Asked) -> Result<(), LogError> {
         let has_node_id = self.shared.config.node_id.is_some();
         let follows = self.shared.log_queue.with(|order, _| order.follows(asked.leader, has_node_id));
-        let now = self.shared.contents.with(Contents::position);
+        let now = self.shared.log_state.with(LogState::position);
         if !follows || now != asked.position {
             return Err(LogError::Late { asked: asked.position, now });
         }
@@ -175,7 +176,7 @@ impl LogLane {
 
     async fn search_end(&self, mut offset: Offset) -> Result<NewEnd, LogError> {
         loop {
-            let Some(placed) = self.shared.contents.with(|contents| contents.place_before(offset)) else {
+            let Some(placed) = self.shared.log_state.with(|log_state| log_state.place_before(offset)) else {
                 return Ok(NewEnd { offset, segment_bytes: 0, last: None });
             };
             let path = self.shared.part_dir.join(names::segment_name(placed.base.0));
@@ -200,7 +201,7 @@ impl LogLane {
         for base in removed.iter().rev() {
             remove_segment(disk, part_dir, *base).await?;
         }
-        let segment = self.shared.contents.with(|contents| contents.active().clone());
+        let segment = self.shared.log_state.with(|log_state| log_state.active().clone());
         let file = disk.open(&part_dir.join(names::segment_name(segment.base.0)), OpenHow::Write).await?;
         shorten_segment(&*file, to.segment_bytes).await?;
         file.sync_all().await?;
@@ -214,8 +215,8 @@ impl LogLane {
         let kept = times.partition_point(|entry| i64::from(entry.relative_offset) < relative_end);
         self.active = ActiveSegment::open(disk, part_dir, &segment, 0, 0).await?;
         self.active.clear_indexes().await?;
-        self.shared.contents.change_quietly(|contents| {
-            contents.active_segment_mut().indexer.take_over(&times[..kept]);
+        self.shared.log_state.change_quietly(|log_state| {
+            log_state.active_segment_mut().indexer.take_over(&times[..kept]);
         });
         self.write_index_entries().await?;
         self.epochs_on_disk = None;

@@ -1,11 +1,11 @@
-//! Decides a vote by the rules of `contents/vote.rs`, and replaces `quorum-state` in one step.
+//! Decides a vote by the rules of `log_state/vote.rs`, and replaces `quorum-state` in one step.
 //! Until that is durable, the old state is valid.
 
-use crate::contents::control::ControlHistory;
-use crate::contents::vote::{NewVoterMark, VoteChange};
 use crate::lane::log_lane::commit::newest_epoch;
 use crate::lane::shared::ops::VoteOp;
 use crate::lane::shared::state::LogLane;
+use crate::log_state::control::ControlHistory;
+use crate::log_state::vote::{NewVoterMark, VoteChange};
 use crate::values::ids::{Epoch, NodeId};
 use crate::values::outcome::election_error::ElectionError;
 use crate::values::outcome::vote::VoteOutcome;
@@ -29,7 +29,7 @@ impl LogLane {
         });
 
         self.shared.report_role();
-        self.shared.contents.wake_all();
+        self.shared.log_state.wake_all();
         written
     }
 
@@ -39,8 +39,8 @@ impl LogLane {
         self.vote.check_epoch(op.epoch, &op.change, self.written_end().1)?;
         self.vote.check_leader(op.epoch, &op.change)?;
 
-        let (state, outcome) = self.shared.contents.with(|contents| {
-            self.vote.decide(op.epoch, &op.change, contents.position(), version_data(contents.control()))
+        let (state, outcome) = self.shared.log_state.with(|log_state| {
+            self.vote.decide(op.epoch, &op.change, log_state.position(), version_data(log_state.control()))
         });
 
         if outcome == VoteOutcome::Granted && op.change.ends_new_voter() {
@@ -72,11 +72,11 @@ impl LogLane {
     /// leader's log starts where this one ends, the leader then answers each fetch with the same snapshot.
     fn forget_empty_epoch_below(&self, epoch: Epoch) {
         self.shared.log_queue.with(|order, waiting| {
-            self.shared.contents.change_quietly(|contents| {
-                if contents.empty_epoch().is_some_and(|empty| empty < epoch) {
-                    contents.forget_empty_epoch();
+            self.shared.log_state.change_quietly(|log_state| {
+                if log_state.empty_epoch().is_some_and(|empty| empty < epoch) {
+                    log_state.forget_empty_epoch();
                     order.last_epoch =
-                        newest_epoch(contents.last_epoch(), self.pending.iter().chain(waiting.iter()));
+                        newest_epoch(log_state.last_epoch(), self.pending.iter().chain(waiting.iter()));
                 }
             });
         });

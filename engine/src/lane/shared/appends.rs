@@ -1,4 +1,4 @@
-//! Appends in the queue. Small ones that follow each other are one operation, with one buffer, one share of the budget, and one
+//! Appends in the queue. Small ones that follow each other are one operation, with one buffer, one permit of the budget, and one
 //! answer. So the lane and its callers pass little between their processors, however many appends a group has.
 //!
 //! The last operation in the queue is *open*: a caller adds its append to it, under the lock of the queue. That ends when the
@@ -6,10 +6,10 @@
 //!
 //! An append to the bare log stays one batch. The small appends of a `Leadership` share a batch (`shared_batch.rs`).
 
-use crate::contents::checked::BatchSummary;
 use crate::lane::shared::answer::{Answer, Outcome};
 use crate::lane::shared::failure::Failed;
-use crate::sync::budget::Share;
+use crate::log_state::checked::BatchSummary;
+use crate::sync::semaphore::Permit;
 use crate::values::ids::Offset;
 use crate::values::outcome::append::Appended;
 use kraftlog_codecs::batch::BatchBuilder;
@@ -38,7 +38,7 @@ pub(crate) struct AppendOp {
     /// The first caller blocks its thread.
     pub(crate) blocks: bool,
     pub(super) kind: Kind,
-    share: Share,
+    permit: Permit,
     /// `None` when the outcome is told.
     answer: Option<Arc<Answer>>,
 }
@@ -58,7 +58,7 @@ pub(crate) enum Kind {
 pub(crate) struct FirstCall {
     pub(crate) appended: Appended,
     pub(crate) data_end_before: Offset,
-    pub(crate) share: Share,
+    pub(crate) permit: Permit,
     pub(crate) time: Duration,
     pub(crate) blocks: bool,
     pub(crate) answer: Arc<Answer>,
@@ -74,9 +74,9 @@ pub(crate) struct Part<'a> {
 
 impl AppendOp {
     pub(crate) fn new(call: FirstCall, kind: Kind, bytes: Vec<u8>, batches: Vec<BatchSummary>) -> AppendOp {
-        let FirstCall { appended, data_end_before, share, time: called, blocks, answer } = call;
+        let FirstCall { appended, data_end_before, permit, time: called, blocks, answer } = call;
         let answer = Some(answer);
-        AppendOp { bytes, batches, calls: 1, called, appended, data_end_before, blocks, kind, share, answer }
+        AppendOp { bytes, batches, calls: 1, called, appended, data_end_before, blocks, kind, permit, answer }
     }
 
     /// True if [`add_batch`](AppendOp::add_batch) may add this one.
@@ -90,13 +90,13 @@ impl AppendOp {
     }
 
     #[inline]
-    pub(crate) fn add_batch(&mut self, share: &mut Share, bytes: &[u8], batch: BatchSummary) {
+    pub(crate) fn add_batch(&mut self, permit: &mut Permit, bytes: &[u8], batch: BatchSummary) {
         if self.calls == 1 && self.bytes.len() <= COPIED_BYTES_MAX {
             // So no later call allocates under the lock. What stays unused is never touched, and `seal` frees it.
             self.bytes.reserve_exact(JOINED_BYTES_MAX - self.bytes.len());
             self.batches.reserve_exact(JOINED_BYTES_MAX / bytes.len());
         }
-        self.add_call(batch.base()..batch.next(), share);
+        self.add_call(batch.base()..batch.next(), permit);
         self.bytes.extend_from_slice(bytes);
         self.batches.push(batch);
     }
@@ -144,7 +144,7 @@ impl AppendOp {
         let last_data = self.batches.iter().rfind(|batch| !batch.header.is_control());
 
         AppendOp {
-            share: self.share.split(bytes.len()),
+            permit: self.permit.split(bytes.len()),
             bytes,
             batches,
             calls: std::mem::replace(&mut self.calls, calls) - calls,
@@ -168,16 +168,16 @@ impl AppendOp {
     }
 
     fn release(&mut self) -> Arc<Answer> {
-        self.share.shrink_to(0);
+        self.permit.shrink_to(0);
         self.answer.take().expect("an operation is answered once")
     }
 
     #[inline]
-    pub(super) fn add_call(&mut self, offsets: Range<Offset>, share: &mut Share) {
+    pub(super) fn add_call(&mut self, offsets: Range<Offset>, permit: &mut Permit) {
         assert_eq!(offsets.start, self.appended.end(), "the appends of an operation have no gap");
         self.appended.last = offsets.end - 1;
         self.calls += 1;
-        self.share.absorb(share);
+        self.permit.absorb(permit);
     }
 }
 

@@ -1,7 +1,7 @@
 //! How the lanes of an open log start and end.
 //!
 //! A panic in any lane raises the fence, with the panic as its cause, and then closes all queues. Reads end,
-//! too, because the lane may have left the contents half changed. No lane closes a queue in its `Drop`: that
+//! too, because the lane may have left the log's state half changed. No lane closes a queue in its `Drop`: that
 //! runs before the cause is known.
 //!
 //! The panic then continues into the runtime. A real one logs it, and a simulated machine fails its test.
@@ -62,7 +62,7 @@ impl Shared {
         self.snapshots.bulk_queue().close_for(reason);
         self.snapshots.serve_queue().close_for(reason);
         self.cleaning.queue().close_for(reason);
-        self.contents.close();
+        self.log_state.close();
         self.budget.close();
         self.report_role();
     }

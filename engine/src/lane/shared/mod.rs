@@ -1,6 +1,6 @@
-//! What the handles and lanes of one open log share: the queues, what can be queued, and the contents.
+//! What the handles and lanes of one open log share: the queues, what can be queued, and the log's state.
 //!
-//! Callers and lanes run this code. Lock a queue first, then the contents or the failed appends. Never drop an operation under the lock of a queue.
+//! Callers and lanes run this code. Lock a queue first, then the log's state or the failed appends. Never drop an operation under the lock of a queue.
 
 pub(crate) mod answer;
 pub(crate) mod appends;

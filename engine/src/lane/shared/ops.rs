@@ -1,10 +1,10 @@
 //! The operations that callers queue for the log lane and the read lane.
 
-use crate::contents::removal::Removed;
-use crate::contents::vote::{NewVoterMark, VoteChange};
 use crate::files::snapshot::publish::Prepared;
 use crate::lane::shared::appends::AppendOp;
 use crate::lane::shared::order::{Hold, Leading};
+use crate::log_state::removal::Removed;
+use crate::log_state::vote::{NewVoterMark, VoteChange};
 use crate::sync::oneshot::Sender;
 use crate::values::error::Fenced;
 use crate::values::ids::{Epoch, Offset, SnapshotId};

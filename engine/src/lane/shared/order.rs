@@ -1,9 +1,9 @@
 //! The log as it will be after all that is queued: next offset, epoch, and leadership. The lock of the queue guards it.
 
-use crate::contents::log::Contents;
-use crate::contents::reported::Reported;
-use crate::contents::vote::Forgotten;
 use crate::lane::shared::failure::{Failure, KnownFailures};
+use crate::log_state::log::LogState;
+use crate::log_state::reported::Reported;
+use crate::log_state::vote::Forgotten;
 use crate::values::election::Election;
 use crate::values::ids::{Epoch, NodeId, Offset};
 use crate::values::outcome::append::{AppendError, Appended};
@@ -28,7 +28,7 @@ pub(crate) struct Order {
     pub(crate) recorded: Option<Election>,
     /// The epochs of the writes of `quorum-state` that are queued or run, in the order of the calls.
     pub(crate) recording: VecDeque<Epoch>,
-    /// The content of the [file of a new voter](crate::contents::vote::NEW_VOTER_FILE).
+    /// The content of the [file of a new voter](crate::log_state::vote::NEW_VOTER_FILE).
     pub(crate) new_voter_mark: Option<Forgotten>,
     /// Number of operations that keep appends out: truncations that are queued or run, and snapshots that are about to replace
     /// the log.
@@ -106,8 +106,8 @@ impl Order {
     }
 
     /// The recorded election, corrected by the log. After this node has resigned or restarted, its own epoch has no leader.
-    pub(crate) fn election(&self, own: Option<NodeId>, contents: &Contents) -> Election {
-        let epoch = contents.durable_position().epoch;
+    pub(crate) fn election(&self, own: Option<NodeId>, log_state: &LogState) -> Election {
+        let epoch = log_state.durable_position().epoch;
         let recorded = self.recorded.filter(|recorded| recorded.epoch >= epoch);
         let election = recorded.unwrap_or(Election { epoch, ..Election::default() });
 

@@ -7,10 +7,10 @@
 //! The events follow after the locks are released. So two threads that report at the same moment can
 //! emit their events in the wrong order.
 
-use crate::contents::reported::VoterState;
-use crate::contents::role::{QuorumRole, RoleFacts, RoleState};
 use crate::lane::shared::order::Order;
 use crate::lane::shared::state::Shared;
+use crate::log_state::reported::VoterState;
+use crate::log_state::role::{QuorumRole, RoleFacts, RoleState};
 use crate::sync::guard::emit_without_panic;
 use crate::values::config::Role;
 use crate::values::error::with_causes;
@@ -30,7 +30,7 @@ impl Shared {
     pub(crate) fn role_state(&self, order: &Order) -> Option<RoleState> {
         let reported = order.reported.as_ref()?;
         let node = reported.key.id;
-        let election = self.contents.with(|contents| order.election(Some(node), contents));
+        let election = self.log_state.with(|log_state| order.election(Some(node), log_state));
         let recorded = order.recorded.filter(|recorded| recorded.epoch == election.epoch);
 
         let facts = RoleFacts {
@@ -82,7 +82,7 @@ impl Shared {
             let epoch = self.role_state(order)?.epoch;
             let reported = order.reported.as_mut()?;
 
-            let now = self.contents.with(VoterState::of);
+            let now = self.log_state.with(VoterState::of);
             let before = std::mem::replace(&mut reported.voters, now.clone());
             Some((reported.key.id.0, epoch.0, before, now))
         });

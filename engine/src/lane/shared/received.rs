@@ -1,8 +1,8 @@
 //! Whether the log accepts a snapshot from the leader. The caller asks first, and the log lane asks again before it acts.
 
-use crate::contents::log::Contents;
 use crate::lane::shared::order::{Hold, ReleaseHold};
 use crate::lane::shared::state::Shared;
+use crate::log_state::log::LogState;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::snapshot::error::SnapshotError;
 use std::sync::Arc;
@@ -16,8 +16,7 @@ impl Hold {
     /// For a snapshot that is ahead of the log, with all that is queued. `None` for others, and in a leader.
     pub(crate) fn if_ahead(shared: &Arc<Shared>, id: SnapshotId) -> Option<Hold> {
         let is_held = shared.log_queue.with(|order, _| {
-            let (end, epoch) =
-                shared.contents.with(|contents| (contents.ends().end, contents.last_written_epoch()));
+            let (end, epoch) = shared.log_state.with(|state| (state.ends().end, state.last_written_epoch()));
             // An epoch that was begun and has no batch does not count.
             let last_epoch = if order.next == end { epoch } else { order.last_epoch };
             let is_held = order.leading.is_none() && is_ahead(id, last_epoch, order.next);
@@ -31,7 +30,7 @@ impl Hold {
 impl ReleaseHold for Shared {
     fn release_hold(&self) {
         self.log_queue.with(|order, _| order.holds -= 1);
-        self.contents.wake_all();
+        self.log_state.wake_all();
     }
 }
 
@@ -68,19 +67,19 @@ pub(crate) fn check_received(
     if id.epoch > epoch {
         return Err(SnapshotError::InvalidId { id });
     }
-    shared.contents.with(|contents| belongs(contents, id))
+    shared.log_state.with(|state| belongs(state, id))
 }
 
-fn belongs(contents: &Contents, id: SnapshotId) -> Result<Belongs, SnapshotError> {
-    let known = contents.snapshots();
+fn belongs(state: &LogState, id: SnapshotId) -> Result<Belongs, SnapshotError> {
+    let known = state.snapshots();
     if known.len_of(id).is_some() {
         return Err(SnapshotError::AlreadyKnown { id }.into());
     }
-    let (ends, last_epoch) = (contents.ends(), contents.last_written_epoch());
+    let (ends, last_epoch) = (state.ends(), state.last_written_epoch());
     if !is_ahead(id, last_epoch, ends.end) {
         // A log that starts at the end of the snapshot has lost its file.
         let is_in_log = (ends.start..=ends.end).contains(&id.end_offset)
-            && contents.epoch_before(id.end_offset) == Some(id.epoch);
+            && state.epoch_before(id.end_offset) == Some(id.epoch);
         return if is_in_log {
             Ok(Belongs::InLog)
         } else {
@@ -89,7 +88,7 @@ fn belongs(contents: &Contents, id: SnapshotId) -> Result<Belongs, SnapshotError
     }
     // The last record of the snapshot has an epoch or an offset that the log does not have. So a leader that has all
     // committed records has it after them.
-    let committed = contents.lowest_end();
+    let committed = state.lowest_end();
     if id.end_offset <= committed {
         return Err(SnapshotError::Committed { id, committed });
     }

@@ -4,17 +4,17 @@
 //! The callers write their records directly into that batch, and the lane adds header and CRC ([`AppendOp::seal`]). No append
 //! waits for this, and none is divided. Nobody can read the batch before it is complete.
 
-use crate::contents::checked::BatchSummary;
-use crate::contents::marks::Mark;
 use crate::lane::shared::appends::{AppendOp, FirstCall, JOINED_BYTES_MAX, Kind};
-use crate::sync::budget::Share;
+use crate::log_state::checked::BatchSummary;
+use crate::log_state::marks::Mark;
+use crate::sync::semaphore::Permit;
 use crate::values::config::LogConfig;
 use crate::values::outcome::append::Appended;
 use kraftlog_codecs::batch::{BatchBuilder, BatchHeader, BatchOptions, HEADER_BYTES, data_record_bytes};
 use kraftlog_codecs::metadata::examine;
 
 /// In a shared batch, the offset delta and the length of a record grow by at most one byte each. 30 records then grow by less
-/// than the header that they save, so their share of the budget is enough.
+/// than the header that they save, so their permit of the budget is enough.
 const RECORDS_MAX: usize = HEADER_BYTES / 2;
 
 /// The records of one append, which have passed the checks of a leader.
@@ -83,12 +83,12 @@ impl AppendOp {
     /// The batch gets the timestamp of its last call.
     pub(crate) fn add_records<'a>(
         &mut self,
-        share: &mut Share,
+        permit: &mut Permit,
         records: SmallRecords<impl ExactSizeIterator<Item = &'a [u8]>>,
     ) {
         let header = BatchHeader { max_timestamp: records.timestamp, ..self.batches[0].header };
         self.batches[0].header = records.add_to(BatchBuilder::resume(&mut self.bytes, &header));
-        self.add_call(self.appended.end()..self.batches[0].next(), share);
+        self.add_call(self.appended.end()..self.batches[0].next(), permit);
     }
 }
 

@@ -1,10 +1,10 @@
 //! The snapshots of an open log, shared by all handles and lanes, and the queues of the lanes that write and
 //! serve them.
 
-use crate::contents::log::Contents;
-use crate::contents::marks::Essentials;
 use crate::lane::shared::begun::Begun;
 use crate::lane::shared::snapshot_ops::{BulkOp, ServeOp, WriterId};
+use crate::log_state::log::LogState;
+use crate::log_state::marks::Essentials;
 use crate::sync::observed::Observed;
 use crate::sync::queue::Queue;
 use crate::sync::running::start_once;
@@ -23,7 +23,7 @@ use std::time::Duration;
 /// The snapshots that the log lists, and the queues of the two lanes. Each lane starts when it is first
 /// needed and ends when its queue is closed.
 pub(crate) struct Snapshots {
-    contents: Arc<Observed<Contents>>,
+    log_state: Arc<Observed<LogState>>,
     bulk_queue: Queue<BulkOp>,
     serve_queue: Queue<ServeOp>,
     bulk_started: Mutex<bool>,
@@ -65,12 +65,12 @@ struct FetchedAt {
 }
 
 impl Snapshots {
-    pub(crate) fn new(contents: Arc<Observed<Contents>>, now: Duration) -> Snapshots {
-        let newest_with_records = contents
-            .with(|contents| contents.snapshots().known().rfind(|(_, len)| *len > EMPTY_SNAPSHOT_BYTES));
+    pub(crate) fn new(log_state: Arc<Observed<LogState>>, now: Duration) -> Snapshots {
+        let newest_with_records = log_state
+            .with(|log_state| log_state.snapshots().known().rfind(|(_, len)| *len > EMPTY_SNAPSHOT_BYTES));
 
         Snapshots {
-            contents,
+            log_state,
             newest_with_records: Mutex::new(newest_with_records.map(|(id, _)| id)),
             freeing: futures_util::lock::Mutex::new(()),
             bulk_queue: Queue::new(()),
@@ -130,11 +130,11 @@ impl Snapshots {
 
     /// The file of a snapshot that the log lists. To be called before the file is opened.
     pub(crate) fn file_of(&self, id: SnapshotId) -> Option<FileId> {
-        self.contents.with(|contents| self.listed_file(contents, id))
+        self.log_state.with(|log_state| self.listed_file(log_state, id))
     }
 
-    fn listed_file(&self, contents: &Contents, id: SnapshotId) -> Option<FileId> {
-        contents.snapshots().len_of(id)?;
+    fn listed_file(&self, log_state: &LogState, id: SnapshotId) -> Option<FileId> {
+        log_state.snapshots().len_of(id)?;
         Some(FileId { id, losses_before: self.losses.lock().get(&id).copied().unwrap_or(0) })
     }
 
@@ -159,7 +159,7 @@ impl Snapshots {
     /// A follower needs the batch at this offset, and the log cannot read it. A snapshot can take its place
     /// once it is committed.
     pub(crate) fn note_unreadable(&self, offset: Offset, error: &LogError) {
-        if offset >= self.contents.view().high_watermark {
+        if offset >= self.log_state.view().high_watermark {
             return;
         }
         {
@@ -171,7 +171,7 @@ impl Snapshots {
         }
 
         tracing::warn!(target: target!(), %error, reason = reason(error), "a batch cannot be read, so followers get a snapshot in its place");
-        self.contents.wake_all();
+        self.log_state.wake_all();
     }
 
     /// A snapshot that ends before this offset does not help each follower.
@@ -196,9 +196,9 @@ impl Snapshots {
     /// Keeps a snapshot for some time, because a follower fetches a part of it `now`. Returns its size.
     pub(crate) fn keep_for_follower(&self, id: SnapshotId, now: Duration) -> Option<u64> {
         // In one step, so that the snapshot is not removed in between.
-        self.contents.with(|contents| {
-            let len = contents.snapshots().len_of(id)?;
-            let is_outdated = contents.snapshots().latest() != Some(id);
+        self.log_state.with(|log_state| {
+            let len = log_state.snapshots().len_of(id)?;
+            let is_outdated = log_state.snapshots().latest() != Some(id);
             let mut all = self.fetched.lock();
             let fetched = all.entry(id).or_insert(FetchedAt { last: now, outdated: None });
             fetched.last = now;
@@ -221,7 +221,7 @@ impl Snapshots {
         if len > EMPTY_SNAPSHOT_BYTES {
             *self.newest_with_records.lock() = Some(id);
         }
-        self.contents.change(|contents| contents.add_snapshot(id, len));
+        self.log_state.change(|log_state| log_state.add_snapshot(id, len));
     }
 
     /// A snapshot that is not published has records. Returns true if that is the first sign of a state.
@@ -239,9 +239,9 @@ impl Snapshots {
 
     /// Removes a snapshot whose file is damaged or missing, unless it has a new file.
     pub(crate) fn forget(&self, file: FileId) {
-        self.contents.change(|contents| {
-            if self.listed_file(contents, file.id) == Some(file) {
-                contents.remove_snapshot(file.id);
+        self.log_state.change(|log_state| {
+            if self.listed_file(log_state, file.id) == Some(file) {
+                log_state.remove_snapshot(file.id);
                 self.losses.lock().insert(file.id, file.losses_before + 1);
                 self.forgotten(file.id);
             }
@@ -266,25 +266,25 @@ impl Snapshots {
     }
 
     pub(crate) fn len_of(&self, id: SnapshotId) -> Option<u64> {
-        self.contents.with(|contents| contents.snapshots().len_of(id))
+        self.log_state.with(|log_state| log_state.snapshots().len_of(id))
     }
 
     pub(crate) fn latest(&self) -> Option<SnapshotId> {
-        self.contents.with(|contents| contents.snapshots().latest())
+        self.log_state.with(|log_state| log_state.snapshots().latest())
     }
 
-    /// See [`Catalog::highest_ever`](crate::contents::catalog::Catalog::highest_ever).
+    /// See [`Catalog::highest_ever`](crate::log_state::catalog::Catalog::highest_ever).
     pub(crate) fn highest_ever(&self) -> Option<SnapshotId> {
-        self.contents.with(|contents| contents.snapshots().highest_ever())
+        self.log_state.with(|log_state| log_state.snapshots().highest_ever())
     }
 
     pub(crate) fn earliest(&self) -> Option<SnapshotId> {
-        self.contents.with(|contents| contents.snapshots().earliest())
+        self.log_state.with(|log_state| log_state.snapshots().earliest())
     }
 
     /// All snapshots with their sizes, oldest first.
     pub(crate) fn all(&self) -> Vec<(SnapshotId, u64)> {
-        self.contents.with(|contents| contents.snapshots().known().collect())
+        self.log_state.with(|log_state| log_state.snapshots().known().collect())
     }
 }
 

@@ -2,31 +2,31 @@
 //!
 //! - Ordered changes go to the log lane: `log_queue.push_with(|order| Ok((LogOp::.., answer)))`. [`Order`] is changed
 //!   in the same step, so the order of calls is the order in the log.
-//! - Locks are taken in this order: the queue's, then that of the contents. Neither is held during I/O.
+//! - Locks are taken in this order: the queue's, then that of the log's state. Neither is held during I/O.
 //! - A failed sync must call [`Shared::fence`].
 //! - The state of the log lane is here, too: while the lane sleeps, it is in the queue, where a client can borrow it.
 
-use crate::contents::log::{Contents, SegmentId};
-use crate::contents::vote::RecordedVote;
 use crate::files::active_segment::ActiveSegment;
 use crate::files::dir::{LogLease, SharedClusterId};
 use crate::files::open_files::OpenFiles;
+use crate::lane::commit_delay::{CommitDelay, Expected};
 use crate::lane::pace::FastestCommit;
-use crate::lane::patience::{Expected, Patience};
 use crate::lane::shared::cleaning::Cleaning;
 use crate::lane::shared::failure::ReceivedFailures;
 use crate::lane::shared::ops::{LogOp, ReadOp};
 use crate::lane::shared::order::Order;
 use crate::lane::shared::snapshots::Snapshots;
 use crate::lane::shared::state_file::StateFile;
+use crate::log_state::log::{LogState, SegmentId};
+use crate::log_state::vote::RecordedVote;
 use crate::metrics::Metrics;
-use crate::sync::budget::Budget;
 use crate::sync::ending::Ending;
 use crate::sync::fence::Fence;
 use crate::sync::observed::Observed;
 use crate::sync::oneshot::Receiver;
 use crate::sync::queue::{Borrowed, Queue};
 use crate::sync::running::Running;
+use crate::sync::semaphore::Semaphore;
 use crate::sync::{Mutex, OnceLock};
 use crate::values::config::LogConfig;
 use crate::values::conflict::ReplayConflict;
@@ -53,9 +53,9 @@ pub(crate) struct Shared {
     pub(crate) read_queue: Queue<ReadOp>,
     /// The files of the read lane, with the [generation](crate::Ends::generation) before each was opened.
     pub(crate) open_segments: Arc<OpenFiles<(SegmentId, u64)>>,
-    pub(crate) contents: Arc<Observed<Contents>>,
+    pub(crate) log_state: Arc<Observed<LogState>>,
     /// Bytes that may be queued.
-    pub(crate) budget: Arc<Budget>,
+    pub(crate) budget: Arc<Semaphore>,
     pub(crate) snapshots: Snapshots,
     pub(crate) cleaning: Cleaning,
     pub(crate) fastest_commit: FastestCommit,
@@ -78,15 +78,15 @@ impl Shared {
     /// Nothing more is written after `cause`, or after an earlier one, which is returned. Wakes all tasks that wait.
     pub(crate) fn fence(&self, cause: IoError) -> Fenced {
         let fenced = self.fence.raise(cause);
-        self.contents.wake_all();
+        self.log_state.wake_all();
         self.report_role();
         fenced
     }
 
     /// To be called after each step that can commit the records of a leader.
-    pub(crate) fn record_commits(&self, contents: &mut Contents) {
-        let high_watermark = contents.ends().high_watermark;
-        if let Some(times) = contents.commit_times() {
+    pub(crate) fn record_commits(&self, log_state: &mut LogState) {
+        let high_watermark = log_state.ends().high_watermark;
+        if let Some(times) = log_state.commit_times() {
             times.record_up_to(high_watermark, &*self.rt, &self.metrics.commit_latency);
         }
     }
@@ -130,7 +130,7 @@ impl Shared {
 
     /// An open file would keep the space of a removed segment.
     pub(crate) fn close_old_segments(&self) {
-        let generation = self.contents.view().generation;
+        let generation = self.log_state.view().generation;
         self.open_segments.retain(|(_, opened_in)| *opened_in == generation);
     }
 
@@ -174,9 +174,9 @@ pub(crate) struct LogLane {
     pub(crate) pending: VecDeque<LogOp>,
     /// Set from the answers of a group until the lane decides whether it waits for these clients.
     pub(crate) expected: Option<Expected>,
-    pub(crate) patience: Patience,
+    pub(crate) commit_delay: CommitDelay,
     /// When a group was last preceded by a full look for other processes.
-    pub(crate) looked_at: Option<Duration>,
+    pub(crate) checked_at: Option<Duration>,
     /// A panic while a client had borrowed the lane. Its own task ends with that. The lock is for `Sync`.
     pub(crate) borrowers_panic: Option<Mutex<Box<dyn Any + Send>>>,
     /// The work for which the sleeping lane has a timer.

@@ -4,9 +4,9 @@
 //! fill sectors with zeros, the epochs of the next batches, and their segment. All older bytes must be intact. So the file follows
 //! the appends closely.
 
-use crate::contents::state::State;
 use crate::files::zeros::may_fill_sector;
 use crate::lane::shared::appends::AppendOp;
+use crate::log_state::state::State;
 use crate::values::ids::Offset;
 use kraftlog_codecs::epochs::EpochEntry;
 use std::time::Duration;

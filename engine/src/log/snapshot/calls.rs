@@ -50,7 +50,7 @@ impl MetadataLog {
     /// True if no snapshot has the records that a follower cannot get from the log: those before its start, and
     /// a batch that cannot be read.
     pub(crate) fn lacks_snapshot(&self) -> bool {
-        let extent = self.shared().contents.with(|contents| contents.extent());
+        let extent = self.shared().log_state.with(|state| state.extent());
         let needed_end = extent.start.max(self.shared().snapshots.unreadable_end());
         extent.latest_snapshot.map_or(Offset::ZERO, |id| id.end_offset) < needed_end
     }
@@ -236,8 +236,8 @@ impl MetadataLog {
     fn head_of(&self, id: SnapshotId, timestamp: i64) -> Result<Head, SnapshotError> {
         let last = Offset(id.end_offset.0 - 1);
         let voters = |cause| SnapshotError::Voters { id, cause };
-        self.shared().contents.with(|contents| {
-            let control = contents.control();
+        self.shared().log_state.with(|state| {
+            let control = state.control();
             Ok(Head {
                 last_contained_log_timestamp: timestamp,
                 kraft_version: control.kraft_version_at(last).map_err(voters)?,

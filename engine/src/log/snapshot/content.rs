@@ -2,7 +2,7 @@
 //!
 //! Like an append, this reads the type and version of each record, not its fields or what it refers to.
 
-use crate::contents::marks::{Essentials, Mark};
+use crate::log_state::marks::{Essentials, Mark};
 use crate::values::ids::SnapshotId;
 use crate::values::snapshot::encode_refusal::EncodeRefusal;
 use crate::values::snapshot::error::SnapshotError;

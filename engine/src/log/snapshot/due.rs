@@ -22,9 +22,9 @@ impl MetadataLog {
     /// end inside or directly before a metadata transaction.
     pub fn snapshot_due(&self) -> Option<Offset> {
         let shared = self.shared();
-        let (committed, may_end) = shared.contents.with(|contents| {
-            let committed = contents.ends().committed();
-            (committed, !shared.config.check_records || contents.may_end_snapshot(committed))
+        let (committed, may_end) = shared.log_state.with(|state| {
+            let committed = state.ends().committed();
+            (committed, !shared.config.check_records || state.may_end_snapshot(committed))
         });
         (may_end && self.is_snapshot_due_at(committed, 0)).then_some(committed)
     }
@@ -33,9 +33,9 @@ impl MetadataLog {
     pub(crate) fn is_snapshot_due_at(&self, end: Offset, bytes_min: u64) -> bool {
         let shared = self.shared();
         let Some((begun_end, at)) = shared.snapshots.begun().last_if_done() else { return false };
-        let bytes = shared.contents.with(|contents| {
-            let from = begun_end.max(contents.replay_start());
-            (end > from).then(|| contents.bytes_between(from, end))
+        let bytes = shared.log_state.with(|state| {
+            let from = begun_end.max(state.replay_start());
+            (end > from).then(|| state.bytes_between(from, end))
         });
         let Some(bytes) = bytes else { return false };
 

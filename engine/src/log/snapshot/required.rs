@@ -3,8 +3,8 @@
 //! The marks of the log say nothing about a snapshot that was received or found at open. That one is read, until this log has
 //! written a newer one.
 
-use crate::contents::marks::{Essentials, Mark};
 use crate::log::handle::MetadataLog;
+use crate::log_state::marks::{Essentials, Mark};
 use crate::values::error::{ErrorKind, io_kind};
 use crate::values::ids::{Offset, SnapshotId};
 use crate::values::outcome::log_error::LogError;
@@ -25,8 +25,8 @@ impl MetadataLog {
     async fn may_end_snapshot(&self, end: Offset) -> bool {
         let (is_sure, is_outside) = self
             .shared()
-            .contents
-            .with(|contents| (contents.may_end_snapshot(end), contents.outside_transaction(end) == end));
+            .log_state
+            .with(|state| (state.may_end_snapshot(end), state.outside_transaction(end) == end));
         is_sure || (is_outside && matches!(self.is_begin_at(end).await, Ok(false)))
     }
 
@@ -39,24 +39,23 @@ impl MetadataLog {
 
     /// The highest id of a new snapshot up to this offset.
     async fn last_possible(&self, end: Offset) -> Option<SnapshotId> {
-        let contents = &self.shared().contents;
-        let outside = |end| contents.with(|contents| contents.outside_transaction(end));
+        let state = &self.shared().log_state;
+        let outside = |end| state.with(|state| state.outside_transaction(end));
 
         let mut end_offset = outside(end);
         while !self.may_end_snapshot(end_offset).await {
             let before = self.read(end_offset - 1, Isolation::Uncommitted, 1).await.ok()?;
             end_offset = outside(Offset(BatchHeader::parse(&before.bytes).ok()?.base_offset));
         }
-        let epoch = contents.with(|contents| {
-            contents.epoch_before(end_offset).filter(|_| end_offset > contents.replay_start())
-        })?;
+        let epoch = state
+            .with(|state| state.epoch_before(end_offset).filter(|_| end_offset > state.replay_start()))?;
         Some(SnapshotId { end_offset, epoch })
     }
 
     /// What the state at `id` has, from the log and from the newest snapshot that can be read.
     pub(crate) async fn essentials_at(&self, id: SnapshotId) -> Result<Essentials, SnapshotError> {
         let shared = self.shared();
-        let mut found = shared.contents.with(|contents| contents.marks().essentials_at(id.end_offset));
+        let mut found = shared.log_state.with(|state| state.marks().essentials_at(id.end_offset));
         let remembered = *shared.snapshots.essentials().lock();
         if let Some((_, essentials)) = remembered {
             found = essentials.marks().fold(found, Essentials::with);

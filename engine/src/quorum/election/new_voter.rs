@@ -13,7 +13,7 @@
 //! In epoch 0, the empty directory shows that the voter is new. In a later epoch, the file of
 //! `lane/log_lane/new_voter.rs` does.
 
-use crate::contents::vote::{Forgotten, NewVoterMark};
+use crate::log_state::vote::{Forgotten, NewVoterMark};
 use crate::quorum::error::QuorumError;
 use crate::quorum::member::Member;
 use crate::quorum::messages::{Refusal, VoteRequest};

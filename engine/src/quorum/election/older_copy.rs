@@ -14,7 +14,7 @@
 //! from leading after a restart. Nothing is noticed if the leader's log has already passed the end of the
 //! replica in the same epoch.
 
-use crate::contents::vote::{Forgotten, NEW_VOTER_FILE, NewVoterMark};
+use crate::log_state::vote::{Forgotten, NEW_VOTER_FILE, NewVoterMark};
 use crate::node::mismatch::{RESTORE_EPOCH_DISTANCE, Standing};
 use crate::quorum::error::QuorumError;
 use crate::quorum::member::Member;

@@ -7,8 +7,8 @@
 //! and does not deliver the records in between.
 
 use crate::bootstrap::HistoryError;
-use crate::contents::marks::Mark;
 use crate::log::replay::{Replay, ReplayBatch, Replayed};
+use crate::log_state::marks::Mark;
 use crate::quorum::member::Member;
 use crate::values::engine_error::EngineError;
 use crate::values::ids::{Offset, SnapshotId};

@@ -1,10 +1,10 @@
 //! The records of one append in one buffer, and their batches. This needs nothing of the image.
 
-use super::term::Term;
+use super::tenure::Tenure;
 use crate::log::leader_batch::LeaderBatch;
 use crate::log::leader_steps::SmallRecords;
 use crate::quorum::error::QuorumError;
-use crate::sync::budget::Share;
+use crate::sync::semaphore::Permit;
 use crate::values::config::LogConfig;
 use crate::values::engine_error::EngineError;
 use crate::values::ids::Offset;
@@ -44,11 +44,16 @@ impl<'a, I: ExactSizeIterator<Item = &'a [u8]>> Packed<I> {
     }
 
     /// Queues them after the records up to `end`, and returns their own end.
-    pub(super) fn queue(self, term: &Term, mut share: Share, end: Offset) -> Result<Offset, AppendError> {
+    pub(super) fn queue(
+        self,
+        tenure: &Tenure,
+        mut permit: Permit,
+        end: Offset,
+    ) -> Result<Offset, AppendError> {
         match self {
-            Packed::Small(records) => term.log.queue_small_records(share, term.epoch, end, records),
+            Packed::Small(records) => tenure.log.queue_small_records(permit, tenure.epoch, end, records),
             Packed::Batches(batches) => batches.into_iter().try_fold(end, |end, mut batch| {
-                term.log.queue_own_batch(share.split(batch.bytes.len()), term.epoch, end, &mut batch)
+                tenure.log.queue_own_batch(permit.split(batch.bytes.len()), tenure.epoch, end, &mut batch)
             }),
         }
     }
@@ -99,20 +104,20 @@ impl Encoded {
 
     pub(super) fn pack(
         &self,
-        term: &Term,
+        tenure: &Tenure,
         now_ms: i64,
     ) -> Result<Packed<impl ExactSizeIterator<Item = &[u8]> + use<'_>>, EngineError> {
-        match SmallRecords::check(term.log.options(), now_ms, self.values()) {
+        match SmallRecords::check(tenure.log.options(), now_ms, self.values()) {
             Some(records) => Ok(Packed::Small(records)),
-            None => self.batches(term, now_ms).map(Packed::Batches),
+            None => self.batches(tenure, now_ms).map(Packed::Batches),
         }
     }
 
     /// One batch if the records fit, or else a transaction.
-    fn batches(&self, term: &Term, now_ms: i64) -> Result<Vec<LeaderBatch>, EngineError> {
-        let (config, count) = (term.log.options(), self.ends.len());
+    fn batches(&self, tenure: &Tenure, now_ms: i64) -> Result<Vec<LeaderBatch>, EngineError> {
+        let (config, count) = (tenure.log.options(), self.ends.len());
         let build = |records: &Encoded, range| {
-            LeaderBatch::build(config, term.epoch, now_ms, records.values_in(range))
+            LeaderBatch::build(config, tenure.epoch, now_ms, records.values_in(range))
         };
         if self.end_of_batch(config, 0) >= count || !self.version.has_transactions() {
             return Ok(vec![build(self, 0..count)?]);
@@ -150,7 +155,7 @@ impl Encoded {
         if let MetadataRecord::FeatureLevel(feature) = record {
             self.has_kraft_version |= feature.name == Feature::KRaftVersion.name();
 
-            // The draft judges the new version later, under its lock.
+            // The leader's image judges the new version later, under its lock.
             if feature.name == METADATA_VERSION {
                 self.next_version = MetadataVersion(feature.feature_level);
             }

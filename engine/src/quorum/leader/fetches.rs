@@ -4,16 +4,16 @@
 //! that keeps up needs no share, and the leader frees one each second. One whose turn does not come before its
 //! timer ends gets no records, or a small part of its snapshot.
 
-use super::term::Term;
-use crate::contents::log::Ends;
-use crate::contents::replicas::Report;
+use super::tenure::Tenure;
 use crate::log::fetch::FetchAnswer;
+use crate::log_state::log::Ends;
+use crate::log_state::replicas::Report;
 use crate::quorum::member::Member;
 use crate::quorum::messages::{
     Answer, BROKER_NOT_AVAILABLE, BYTES_OF_STORING_PROBE, FetchReply, FetchRequest, NEW_VOTER, Refusal,
     Wanted,
 };
-use crate::sync::budget::Share;
+use crate::sync::semaphore::Permit;
 use crate::values::config::ANSWER_BYTES_MAX;
 use crate::values::election::{Election, ReplicaKey};
 use crate::values::engine_error::EngineError;
@@ -84,14 +84,14 @@ impl Member {
             return Ok(self.answer_with(request, election, Err(refusal)));
         }
 
-        let term = Term { log: self.log().clone(), epoch: election.epoch };
-        let served = serve(&term, &request, timer).await;
+        let tenure = Tenure { log: self.log().clone(), epoch: election.epoch };
+        let served = serve(&tenure, &request, timer).await;
         if served.is_err() {
             self.step_down_if_snapshot_failed(&request, election.epoch);
         }
 
-        // After the end of the term, another leader may have changed what was read.
-        match term.check() {
+        // After the end of the tenure, another leader may have changed what was read.
+        match tenure.check() {
             Ok(()) => Ok(self.answer_with(request, election, served?)),
             Err(error) if error.kind() == ErrorKind::LeadershipEnded => {
                 let election = self.election();
@@ -124,20 +124,20 @@ impl Member {
 }
 
 async fn serve(
-    term: &Term,
+    tenure: &Tenure,
     request: &FetchRequest,
     timer: impl Future<Output = ()>,
 ) -> Result<Result<FetchReply, Refusal>, EngineError> {
-    let log = &term.log;
+    let log = &tenure.log;
     let committed_before = log.leaders_high_watermark();
-    let is_prefix = match count(term, request) {
+    let is_prefix = match count(tenure, request) {
         Ok(is_prefix) => is_prefix,
         Err(refusal) => return Ok(Err(refusal)),
     };
 
-    let turn = wait_for_news_and_share(term, request, is_prefix, committed_before);
-    let (has_turn, share) = match select(pin!(turn), pin!(timer)).await {
-        Either::Left((share, _)) => (true, share?),
+    let turn = wait_for_news_and_permit(tenure, request, is_prefix, committed_before);
+    let (has_turn, permit) = match select(pin!(turn), pin!(timer)).await {
+        Either::Left((permit, _)) => (true, permit?),
         Either::Right(_) => (false, None),
     };
 
@@ -146,14 +146,15 @@ async fn serve(
             let answer = log.answer_replica(request.replica, position, request.bytes_max).await?;
             if let (FetchAnswer::Snapshot(id), true) = (&answer, is_prefix) {
                 // This disk has damaged a batch, and a follower of Kafka stores a snapshot without a check.
-                term.with_replicas(|all, _| all.replace_suspect(request.replica, Some(*id)))?;
+                tenure.with_replicas(|all, _| all.replace_suspect(request.replica, Some(*id)))?;
             }
             FetchReply::Log(answer)
         }
         Wanted::Records { .. } => FetchReply::Log(log.answer_without_records()),
         Wanted::Snapshot { id, position } => {
             let limit = if has_turn { ANSWER_BYTES_MAX } else { SMALL_ANSWER_BYTES };
-            match snapshot_part(term, request.replica, id, position, request.bytes_max.clamp(1, limit)).await
+            match snapshot_part(tenure, request.replica, id, position, request.bytes_max.clamp(1, limit))
+                .await
             {
                 Err(SnapshotError::Unknown { .. }) => return Ok(Err(Refusal::SnapshotNotFound)),
                 Err(SnapshotError::PositionOutOfRange { .. }) => return Ok(Err(Refusal::PositionOutOfRange)),
@@ -167,18 +168,18 @@ async fn serve(
     };
 
     let (to, now) = (request.replica, log.rt().monotonic());
-    log.with_replicas(term.epoch, |all, voters| all.note_answer(voters, to, reply.len(), share, now));
+    log.with_replicas(tenure.epoch, |all, voters| all.note_answer(voters, to, reply.len(), permit, now));
     Ok(Ok(reply))
 }
 
 /// Waits for something to tell, and then for the share of an observer.
-async fn wait_for_news_and_share(
-    term: &Term,
+async fn wait_for_news_and_permit(
+    tenure: &Tenure,
     request: &FetchRequest,
     is_prefix: bool,
     committed_before: Offset,
-) -> Result<Option<Share>, EngineError> {
-    let log = &term.log;
+) -> Result<Option<Permit>, EngineError> {
+    let log = &tenure.log;
     let is_voter = || log.has_voter(request.replica);
 
     if let Wanted::Records { position, high_watermark } = request.wanted {
@@ -190,13 +191,13 @@ async fn wait_for_news_and_share(
         let known = high_watermark.clamp(FetchAnswer::NO_HIGH_WATERMARK, committed_before);
         let has_records =
             |ends: Ends| position.end_offset < if is_voter() { ends.end } else { ends.high_watermark };
-        term.wait(|ends| has_records(ends) || log.leaders_high_watermark() > known).await?;
+        tenure.wait(|ends| has_records(ends) || log.leaders_high_watermark() > known).await?;
 
         // After an answer with only the commit, the next append would wait for a round trip. So this waits for a
         // fraction of that time.
         if !has_records(log.ends()) && is_voter() {
-            let round_trip = term.with_replicas(|all, voters| all.round_trip(voters, request.replica))?;
-            select(pin!(term.wait(has_records)), log.rt().sleep(LINGER_MAX.min(round_trip / 4))).await;
+            let round_trip = tenure.with_replicas(|all, voters| all.round_trip(voters, request.replica))?;
+            select(pin!(tenure.wait(has_records)), log.rt().sleep(LINGER_MAX.min(round_trip / 4))).await;
         }
         if log.is_near_commit(position.end_offset, SMALL_ANSWER_BYTES) {
             return Ok(None);
@@ -207,28 +208,28 @@ async fn wait_for_news_and_share(
         return Ok(None);
     }
     let (kept, budget) =
-        term.with_replicas(|all, _| (all.take_share(request.replica), Arc::clone(&all.observer_bytes)))?;
+        tenure.with_replicas(|all, _| (all.take_permit(request.replica), Arc::clone(&all.observer_bytes)))?;
     Ok(if kept.is_some() { kept } else { Some(budget.take(ANSWER_BYTES_MAX).await) })
 }
 
 /// A follower that begins a snapshot again after its last part may have found it damaged. The leader then reads the file, so that the log
 /// stops offering it. Otherwise a quorum that needs this follower would commit nothing, and never get a newer snapshot.
 async fn snapshot_part(
-    term: &Term,
+    tenure: &Tenure,
     replica: ReplicaKey,
     id: SnapshotId,
     position: u64,
     bytes_max: usize,
 ) -> Result<SnapshotBytes, SnapshotError> {
     let replace_suspect =
-        |suspect| term.log.with_replicas(term.epoch, |all, _| all.replace_suspect(replica, suspect))?;
+        |suspect| tenure.log.with_replicas(tenure.epoch, |all, _| all.replace_suspect(replica, suspect))?;
 
     if position == 0 && replace_suspect(None) == Some(id) {
-        let mut reader = term.log.open_snapshot(id).await?;
+        let mut reader = tenure.log.open_snapshot(id).await?;
         while reader.next_batch().await?.is_some() {}
     }
 
-    let part = term.log.snapshot_bytes(id, position, bytes_max).await?;
+    let part = tenure.log.snapshot_bytes(id, position, bytes_max).await?;
     if position + part.bytes.len() as u64 == part.len {
         replace_suspect(Some(id));
     }
@@ -236,24 +237,29 @@ async fn snapshot_part(
 }
 
 /// Notes the fetch, and commits what a majority now has. Returns true if the follower's log is a prefix of the leader's. Any other log counts as empty.
-fn count(term: &Term, request: &FetchRequest) -> Result<bool, Refusal> {
+fn count(tenure: &Tenure, request: &FetchRequest) -> Result<bool, Refusal> {
     let position = if let Wanted::Records { position, .. } = request.wanted { Some(position) } else { None };
-    let (at, names_cluster) = (Some(term.log.now()), request.cluster.id.is_some());
-    term.log.count_fetch(term.epoch, request.replica, position, |replicas, voters, is_prefix, leader_end| {
-        // A fetch that is refused here counts for nothing.
-        if !replicas.admit(voters, request.replica) {
-            return Err(Refusal::DuplicateVoter);
-        }
-        if let Wanted::Records { position, high_watermark: NEW_VOTER } = request.wanted
-            && !replicas.confirm_for_new(voters, request.replica, position.end_offset)
-        {
-            return Err(Refusal::Unconfirmed);
-        }
+    let (at, names_cluster) = (Some(tenure.log.now()), request.cluster.id.is_some());
+    tenure.log.count_fetch(
+        tenure.epoch,
+        request.replica,
+        position,
+        |replicas, voters, is_prefix, leader_end| {
+            // A fetch that is refused here counts for nothing.
+            if !replicas.admit(voters, request.replica) {
+                return Err(Refusal::DuplicateVoter);
+            }
+            if let Wanted::Records { position, high_watermark: NEW_VOTER } = request.wanted
+                && !replicas.confirm_for_new(voters, request.replica, position.end_offset)
+            {
+                return Err(Refusal::Unconfirmed);
+            }
 
-        let report = Report { at, leader_end, names_cluster, ..report_of(request.wanted, is_prefix) };
-        replicas.note(voters, request.replica, report);
-        Ok(())
-    })
+            let report = Report { at, leader_end, names_cluster, ..report_of(request.wanted, is_prefix) };
+            replicas.note(voters, request.replica, report);
+            Ok(())
+        },
+    )
 }
 
 fn report_of(wanted: Wanted, is_prefix: bool) -> Report {

@@ -1,22 +1,22 @@
 //! What the clones of a leadership share. The member refers to it weakly, because it ends with the last
 //! clone.
 
-use super::draft_lock::DraftLock;
+use super::image_lock::ImageLock;
 use super::pauses::Pauses;
 use super::read_numbers::Reads;
-use super::term::Term;
+use super::tenure::Tenure;
 use crate::loader::Position;
 use crate::quorum::messages::EndEpochRequest;
 use crate::sync::Mutex;
+use crate::sync::adaptive_timeout::Standstill;
 use crate::sync::line::Line;
-use crate::sync::period::Standstill;
 use crate::values::ids::Offset;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 pub(crate) struct LeaderState {
-    pub(super) term: Term,
-    pub(crate) draft: DraftLock,
+    pub(super) tenure: Tenure,
+    pub(crate) leader_image: ImageLock,
     pub(super) checks: Mutex<Checks>,
     pub(crate) activation: futures_util::lock::Mutex<()>,
     /// After the end, the order of the successors is not known any more.
@@ -51,10 +51,10 @@ pub(super) struct LoaderGoal {
 }
 
 impl LeaderState {
-    pub(super) fn new(term: Term) -> LeaderState {
+    pub(super) fn new(tenure: Tenure) -> LeaderState {
         LeaderState {
-            term,
-            draft: DraftLock::new(),
+            tenure,
+            leader_image: ImageLock::new(),
             checks: Mutex::default(),
             activation: futures_util::lock::Mutex::new(()),
             resignation: OnceLock::new(),
@@ -68,6 +68,6 @@ impl LeaderState {
 
 impl Drop for LeaderState {
     fn drop(&mut self) {
-        self.term.end_because("its `Leadership` was dropped");
+        self.tenure.end_because("its `Leadership` was dropped");
     }
 }

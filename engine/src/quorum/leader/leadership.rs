@@ -1,11 +1,11 @@
 //! A leadership from its begin to its end, and its appends. `fetches.rs` counts for it. `writes.rs` and `voter_changes.rs` have its other appends.
 
-use super::draft::Draft;
 use super::encoded::Encoded;
+use super::leader_image::LeaderImage;
 use super::leader_state::{Checks, LeaderState};
 use super::pauses::Pauses;
-use super::term::Term;
-use crate::contents::replicas::{Replica, Replicas};
+use super::tenure::Tenure;
+use crate::log_state::replicas::{Replica, Replicas};
 use crate::quorum::error::QuorumError;
 use crate::quorum::member::{Candidacy, Member};
 use crate::quorum::messages::{BeginEpochRequest, EndEpochRequest};
@@ -46,7 +46,7 @@ pub struct Leadership {
 #[derive(Debug, Clone)]
 #[must_use = "the records can still be lost; wait for `committed` before you answer a client"]
 pub struct Commit {
-    term: Term,
+    tenure: Tenure,
     end: Offset,
     pauses: Arc<Pauses>,
 }
@@ -75,14 +75,14 @@ impl Member {
     /// The leadership of this node, also if it is not active.
     pub(crate) fn lasting_leadership(&self) -> Option<Leadership> {
         let inner = self.inner.news.view().leadership.upgrade()?;
-        inner.term.check().is_ok().then(|| Leadership { inner, member: self.clone() })
+        inner.tenure.check().is_ok().then(|| Leadership { inner, member: self.clone() })
     }
 
     /// Ends the leadership of this epoch, also while its campaign has not returned it yet.
     pub(in crate::quorum) fn step_down(&self, epoch: Epoch, reason: QuorumError) {
         match self.lasting_leadership().filter(|leadership| leadership.epoch() == epoch) {
             Some(leadership) => drop(leadership.step_down(reason)),
-            None => Term { log: self.log().clone(), epoch }.end_because(&reason.to_string()),
+            None => Tenure { log: self.log().clone(), epoch }.end_because(&reason.to_string()),
         }
     }
 }
@@ -98,8 +98,8 @@ impl Leadership {
         let Some(own_entry) = member.configured_entry() else { return Ok(None) };
         log.start_counting(Replicas::new(epoch, member.key()));
 
-        // From here on, an error or a dropped future ends the term.
-        let inner = Arc::new(LeaderState::new(Term { log: log.clone(), epoch }));
+        // From here on, an error or a dropped future ends the tenure.
+        let inner = Arc::new(LeaderState::new(Tenure { log: log.clone(), epoch }));
         let last_end = log.ends().end;
         if let Err(error) = log.become_leader(epoch, &own_entry, granting).await {
             return if log.has_passed(epoch) { Ok(None) } else { Err(error.into()) };
@@ -114,7 +114,7 @@ impl Leadership {
 
     /// The epoch.
     pub fn epoch(&self) -> Epoch {
-        self.term().epoch
+        self.tenure().epoch
     }
 
     /// Prepares the leader for appends. In a new cluster, it commits the bootstrap records. Otherwise it aborts a transaction that an earlier
@@ -130,10 +130,10 @@ impl Leadership {
     #[doc(alias("bootstrap", "KIP-1170"))]
     pub async fn activate(&self) -> Result<(), EngineError> {
         let _only_activation = self.inner.activation.lock().await;
-        if self.inner.draft.awaits_activation() {
-            let draft = self.unless_ended(pin!(self.first_draft())).await?;
-            let draft = draft.map_err(|error| self.term().end_after(error))?;
-            self.inner.draft.activate(draft).await;
+        if self.inner.leader_image.awaits_activation() {
+            let leader_image = self.unless_ended(pin!(self.first_image())).await?;
+            let leader_image = leader_image.map_err(|error| self.tenure().end_after(error))?;
+            self.inner.leader_image.activate(leader_image).await;
             self.member().inner.news.wake_all();
         }
         self.check_active()
@@ -150,7 +150,7 @@ impl Leadership {
     /// # Errors
     /// The leadership is not [active](Leadership::activate), or over.
     pub fn image(&self) -> Result<Image, EngineError> {
-        self.with_draft_blocking(|draft| Ok(draft.image().clone()))
+        self.with_image_blocking(|leader_image| Ok(leader_image.image().clone()))
     }
 
     /// Queues records after those of all earlier calls. They take effect together or not at all: in one batch, or as a metadata transaction
@@ -179,9 +179,10 @@ impl Leadership {
         records: impl IntoIterator<Item = R>,
     ) -> Result<Commit, EngineError> {
         // The caller's iterator may ask for the image, so it runs outside of the lock.
-        let records = Encoded::new(self.with_draft_blocking(|draft| Ok(draft.version()))?, records)?;
+        let records =
+            Encoded::new(self.with_image_blocking(|leader_image| Ok(leader_image.version()))?, records)?;
 
-        let end = self.with_draft_blocking(|draft| self.append_to(draft, records))?;
+        let end = self.with_image_blocking(|leader_image| self.append_to(leader_image, records))?;
         Ok(self.commit_of(end))
     }
 
@@ -191,7 +192,7 @@ impl Leadership {
     #[must_use = "send these requests"]
     #[doc(hidden)]
     pub fn announcements(&self) -> Vec<BeginEpochRequest> {
-        let silent = self.term().with_replicas(Replicas::take_silent).unwrap_or_default();
+        let silent = self.tenure().with_replicas(Replicas::take_silent).unwrap_or_default();
         silent.into_iter().map(|voter| self.announcement(voter)).collect()
     }
 
@@ -206,7 +207,7 @@ impl Leadership {
     /// # Errors
     /// The leadership is over.
     pub fn check_quorum(&self) -> Result<(), EngineError> {
-        self.term().with_replicas(Replicas::forget_silent)?;
+        self.tenure().with_replicas(Replicas::forget_silent)?;
         self.check_progress()
     }
 
@@ -214,7 +215,7 @@ impl Leadership {
     /// [`voters`](Member::voters) is missing until its first fetch in this epoch. An observer is left out
     /// after a few seconds of silence. The list is empty after the end of the leadership.
     pub fn replicas(&self) -> Vec<Replica> {
-        self.term().with_replicas(|replicas, voters| replicas.describe(voters)).unwrap_or_default()
+        self.tenure().with_replicas(|replicas, voters| replicas.describe(voters)).unwrap_or_default()
     }
 
     /// Refuses new appends, waits until the queued ones are committed or `timer` ends, and [resigns](Leadership::resign). After that commit, no
@@ -223,11 +224,11 @@ impl Leadership {
     /// # Cancel safety
     /// Appends stay refused. Call it again, or resign. [`Member::run`] resigns after three to six seconds.
     pub async fn hand_over(&self, timer: impl Future<Output = ()>) -> EndEpochRequest {
-        self.inner.draft.begin_hand_over();
+        self.inner.leader_image.begin_hand_over();
 
         let all_committed = async {
-            self.inner.draft.released().await;
-            self.term().committed(self.term().log.queued_end()).await
+            self.inner.leader_image.released().await;
+            self.tenure().committed(self.tenure().log.queued_end()).await
         };
         select(pin!(all_committed), pin!(timer)).await;
         self.resign()
@@ -247,21 +248,21 @@ impl Leadership {
             successors: self.successors(stalled_end),
         });
 
-        self.term().end_because("it was asked to resign");
+        self.tenure().end_because("it was asked to resign");
         request.clone()
     }
 
     /// Waits for the end of the leadership, and returns the reason.
     pub async fn ended(&self) -> EngineError {
-        self.term().wait_from(Offset(i64::MAX), |_| false).await.expect_err("the condition is never true")
+        self.tenure().wait_from(Offset(i64::MAX), |_| false).await.expect_err("the condition is never true")
     }
 
     pub(crate) fn member(&self) -> &Member {
         &self.member
     }
 
-    pub(crate) fn term(&self) -> &Term {
-        &self.inner.term
+    pub(crate) fn tenure(&self) -> &Tenure {
+        &self.inner.tenure
     }
 
     pub(crate) fn state(&self) -> &LeaderState {
@@ -269,29 +270,33 @@ impl Leadership {
     }
 
     pub(super) fn commit_of(&self, end: Offset) -> Commit {
-        Commit { term: self.term().clone(), end, pauses: Arc::clone(&self.inner.pauses) }
+        Commit { tenure: self.tenure().clone(), end, pauses: Arc::clone(&self.inner.pauses) }
     }
 
     /// No other call of this leadership appends during `step`.
-    pub(super) async fn with_draft<T>(
+    pub(super) async fn with_image<T>(
         &self,
-        step: impl FnOnce(&mut Draft) -> Result<T, EngineError>,
+        step: impl FnOnce(&mut LeaderImage) -> Result<T, EngineError>,
     ) -> Result<T, EngineError> {
-        self.inner.draft.run(self.term(), step).await
+        self.inner.leader_image.run(self.tenure(), step).await
     }
 
-    /// As [`with_draft`](Leadership::with_draft), only for a public call that is not async.
-    pub(super) fn with_draft_blocking<T>(
+    /// As [`with_image`](Leadership::with_image), only for a public call that is not async.
+    pub(super) fn with_image_blocking<T>(
         &self,
-        step: impl FnOnce(&mut Draft) -> Result<T, EngineError>,
+        step: impl FnOnce(&mut LeaderImage) -> Result<T, EngineError>,
     ) -> Result<T, EngineError> {
-        self.inner.draft.run_blocking(self.term(), step)
+        self.inner.leader_image.run_blocking(self.tenure(), step)
     }
 
     /// Queues records of the program.
-    pub(super) fn append_to(&self, draft: &mut Draft, records: Encoded) -> Result<Offset, EngineError> {
+    pub(super) fn append_to(
+        &self,
+        leader_image: &mut LeaderImage,
+        records: Encoded,
+    ) -> Result<Offset, EngineError> {
         let has_kraft_version = records.has_kraft_version;
-        let end = draft.append(self.term(), records)?;
+        let end = leader_image.append(self.tenure(), records)?;
 
         if has_kraft_version {
             self.member().warn_once(
@@ -305,13 +310,17 @@ impl Leadership {
 
     /// Appends a NoOpRecord, unless the log has grown beyond `last_end`. Returns the new end.
     pub(crate) async fn append_no_op_if_idle(&self, last_end: Offset) -> Result<Offset, EngineError> {
-        let step = |draft: &mut Draft| {
-            if draft.end() > last_end { Ok(draft.end()) } else { draft.append_no_op(self.term()) }
+        let step = |leader_image: &mut LeaderImage| {
+            if leader_image.end() > last_end {
+                Ok(leader_image.end())
+            } else {
+                leader_image.append_no_op(self.tenure())
+            }
         };
-        self.with_draft(step).await
+        self.with_image(step).await
     }
 
-    /// For a wait on the loader, which may be repeating a read, and knows nothing of the term.
+    /// For a wait on the loader, which may be repeating a read, and knows nothing of the tenure.
     pub(super) async fn unless_ended<T>(&self, work: impl Future<Output = T>) -> Result<T, EngineError> {
         match select(pin!(work), pin!(self.ended())).await {
             Either::Left((result, _)) => Ok(result),
@@ -320,14 +329,14 @@ impl Leadership {
     }
 
     pub(crate) fn check_progress(&self) -> Result<(), EngineError> {
-        self.term().with_replicas(|replicas, _| replicas.free_a_share())?;
+        self.tenure().with_replicas(|replicas, _| replicas.free_a_permit())?;
 
         let stall = self.inner.checks.lock().find_stall(self)?;
         stall.map_or(Ok(()), |reason| Err(self.step_down(reason)))
     }
 
     fn step_down(&self, reason: QuorumError) -> EngineError {
-        self.term().explain_end(&reason);
+        self.tenure().explain_end(&reason);
         let stalled_end =
             if let QuorumError::MajorityCannotStore { end, .. } = reason { Some(end) } else { None };
         let _ = self.resign_after(stalled_end);
@@ -340,7 +349,7 @@ impl Leadership {
     }
 
     fn check_active(&self) -> Result<(), EngineError> {
-        self.inner.draft.check_active(self.term())
+        self.inner.leader_image.check_active(self.tenure())
     }
 
     fn leader(&self) -> Leader {
@@ -350,25 +359,25 @@ impl Leadership {
     fn successors(&self, stalled_end: Option<Offset>) -> Vec<ReplicaKey> {
         let mut successors = self.member().other_voters();
         // After the end, nothing is known of their logs, and any order will do.
-        let _ = self.term().with_replicas(|replicas, _| {
+        let _ = self.tenure().with_replicas(|replicas, _| {
             successors.sort_by_key(|voter| Reverse(replicas.rank(*voter, stalled_end)))
         });
         successors
     }
 
-    async fn first_draft(&self) -> Result<Draft, EngineError> {
-        let (term, loader) = (self.term(), self.member().loader());
+    async fn first_image(&self) -> Result<LeaderImage, EngineError> {
+        let (tenure, loader) = (self.tenure(), self.member().loader());
 
-        let end = term.log.queued_end();
-        term.committed(end).await?;
+        let end = tenure.log.queued_end();
+        tenure.committed(end).await?;
         let replayed = loader.replayed(end).await?;
 
         let min_insync_replicas = self.member().config().min_insync_replicas();
-        let end = term.log.activate(term.epoch, &replayed, min_insync_replicas).await?.end_offset;
-        term.committed(end).await?;
+        let end = tenure.log.activate(tenure.epoch, &replayed, min_insync_replicas).await?.end_offset;
+        tenure.committed(end).await?;
 
         let replayed = loader.replayed(end).await?;
-        Draft::new(loader.image(), replayed)
+        LeaderImage::new(loader.image(), replayed)
     }
 }
 
@@ -387,7 +396,7 @@ impl Commit {
     /// # Cancel safety
     /// Dropping the future loses nothing; call it again.
     pub async fn committed(&self) -> Result<Offset, EngineError> {
-        self.pauses.after(&self.term, pin!(self.term.committed(self.end))).await.map(|()| self.end)
+        self.pauses.after(&self.tenure, pin!(self.tenure.committed(self.end))).await.map(|()| self.end)
     }
 }
 

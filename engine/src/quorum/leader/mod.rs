@@ -1,10 +1,10 @@
 //! What a leader does: it checks and queues appends, serves fetches and reads, and changes the voters.
 
 mod controller_rules;
-mod draft;
-mod draft_lock;
 mod encoded;
 mod fetches;
+mod image_lock;
+mod leader_image;
 pub(super) mod leader_state;
 pub(super) mod leadership;
 mod owners;
@@ -12,7 +12,7 @@ mod pauses;
 mod read_numbers;
 mod reads;
 mod room;
-mod term;
+mod tenure;
 mod unreadable;
 mod upgrades;
 mod voter_changes;

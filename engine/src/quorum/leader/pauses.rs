@@ -3,7 +3,7 @@
 //! Such a loop sleeps for a moment now and then. A task that only wakes itself would not do: tokio looks at its
 //! timers and sockets only when it is idle, or after 61 polls.
 
-use super::term::Term;
+use super::tenure::Tenure;
 use crate::sync::Mutex;
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -27,7 +27,7 @@ struct LastPause {
 
 impl Pauses {
     /// Awaits `wait`. If that is ready at once, a pause may come before its result.
-    pub(super) async fn after<T>(&self, term: &Term, mut wait: Pin<&mut impl Future<Output = T>>) -> T {
+    pub(super) async fn after<T>(&self, tenure: &Tenure, mut wait: Pin<&mut impl Future<Output = T>>) -> T {
         let mut may_pause = true;
         let result = poll_fn(|context| {
             let poll = wait.as_mut().poll(context);
@@ -38,16 +38,16 @@ impl Pauses {
         .await;
 
         if may_pause {
-            self.sleep_if_due(term).await;
+            self.sleep_if_due(tenure).await;
         }
         result
     }
 
     /// To be called for each wait that may give the runtime no idle moment.
-    pub(super) async fn sleep_if_due(&self, term: &Term) {
+    pub(super) async fn sleep_if_due(&self, tenure: &Tenure) {
         // Without a leadership, a loop of appends ends by itself.
-        let rt = term.log.rt();
-        if self.count_ready_wait(rt.monotonic()) && term.check().is_ok() {
+        let rt = tenure.log.rt();
+        if self.count_ready_wait(rt.monotonic()) && tenure.check().is_ok() {
             rt.sleep(PAUSE).await;
         }
     }

@@ -21,7 +21,7 @@
 //!   before it has stored it, and from then on it refuses.
 //! - **The majority is one of the newest voters in this log**, committed or not. A later leader has the last committed
 //!   voter set or the next one, and changes none before its first commit. Majorities of two such sets have a voter in
-//!   common. The leader counts itself only if it is a voter, and only while its term lasts.
+//!   common. The leader counts itself only if it is a voter, and only while its tenure lasts.
 //!
 //! # The proof by a record
 //! Confirmations can fail where commits work: the voters are such older ones, they fetch but cannot be reached, or
@@ -31,7 +31,7 @@
 //!
 //! A read takes the proof that comes first. It delays the record only while confirmations arrive in time.
 
-use super::draft::Draft;
+use super::leader_image::LeaderImage;
 use super::leadership::Leadership;
 use crate::sync::turn::let_others_run;
 use crate::values::election::ReplicaKey;
@@ -66,32 +66,32 @@ impl Leadership {
     /// Dropping the future loses nothing.
     #[doc(alias = "read_index", alias = "barrier", alias = "linearizable")]
     pub async fn read(&self) -> Result<Image, EngineError> {
-        let end = self.with_draft(|draft| Ok(draft.end())).await?;
+        let end = self.with_image(|leader_image| Ok(leader_image.end())).await?;
         self.confirm(end).await?;
         self.unless_ended(self.member().loader().wait_for(end)).await?.map_err(Into::into)
     }
 
-    /// For a call that has seen the draft end at `end`: waits until that state is committed, and until it is
+    /// For a call that has seen the leader's image end at `end`: waits until that state is committed, and until it is
     /// certain that no other leader had committed anything newer by then.
     pub(super) async fn confirm(&self, end: Offset) -> Result<(), EngineError> {
         if self.member().is_only_voter() {
-            // After the end of the term, those could be the voters of another leader.
-            self.term().check()?;
+            // After the end of the tenure, those could be the voters of another leader.
+            self.tenure().check()?;
             let_others_run().await;
         } else {
             // Boxed, because each `write` would otherwise carry this future.
             Box::pin(self.prove(end)).await?;
         }
-        self.term().committed(end).await
+        self.tenure().committed(end).await
     }
 
     /// Notes that this voter has confirmed the reads up to `read`.
     pub(crate) fn note_confirmation(&self, voter: ReplicaKey, read: u64) -> Result<(), EngineError> {
-        let (read, round_trip) = self.term().with_replicas(|replicas, voters| {
+        let (read, round_trip) = self.tenure().with_replicas(|replicas, voters| {
             (replicas.note_confirmation(voters, voter, read), replicas.round_trip(voters, voter))
         })?;
-        // The term must have lasted during the count, because the leader and its voters are part of it.
-        self.term().check()?;
+        // The tenure must have lasted during the count, because the leader and its voters are part of it.
+        self.tenure().check()?;
 
         let patience = PATIENCE_MIN + round_trip * PATIENCE_ROUND_TRIPS;
         self.state().reads.confirm(read, patience.min(self.member().inner.timers.fetch_wait()));
@@ -105,7 +105,7 @@ impl Leadership {
         let by_confirmations = reads.confirmation_of(read);
         let by_record = async {
             if let Some(patience) = reads.patience() {
-                self.term().log.rt().sleep(patience).await;
+                self.tenure().log.rt().sleep(patience).await;
                 reads.lose_patience();
             }
             self.prove_by_record(end).await
@@ -118,18 +118,19 @@ impl Leadership {
     }
 
     async fn prove_by_record(&self, end: Offset) -> Result<(), EngineError> {
-        let term = self.term();
+        let tenure = self.tenure();
         let_others_run().await;
-        term.committed(end).await?;
+        tenure.committed(end).await?;
 
-        let end_of_proof =
-            |draft: &mut Draft| if draft.end() > end { Ok(end + 1) } else { draft.append_no_op(term) };
+        let end_of_proof = |leader_image: &mut LeaderImage| {
+            if leader_image.end() > end { Ok(end + 1) } else { leader_image.append_no_op(tenure) }
+        };
         let proof = loop {
-            match self.with_draft(end_of_proof).await {
+            match self.with_image(end_of_proof).await {
                 Err(error) if error.kind() == ErrorKind::Retry => self.room().await?,
                 proof => break proof?,
             }
         };
-        term.committed(proof).await
+        tenure.committed(proof).await
     }
 }

@@ -1,10 +1,10 @@
-//! Back pressure: the wait for room. `draft.rs` refuses an append only at the limit of records, or if the queue is full.
+//! Back pressure: the wait for room. `leader_image.rs` refuses an append only at the limit of records, or if the queue is full.
 //!
 //! The lag of the loader is limited by time, because some records cost a thousand times as much as others. The leader notes its
 //! high watermark. 250 ms later, there is no room until the loader has reached that offset, and then the leader notes the next one. So
 //! the loader lacks at most the appends of half a second.
 
-use super::draft::Draft;
+use super::leader_image::LeaderImage;
 use super::leader_state::LoaderGoal;
 use super::leadership::Leadership;
 use crate::sync::turn::let_others_run;
@@ -39,25 +39,32 @@ impl Leadership {
     pub async fn room(&self) -> Result<(), EngineError> {
         // The other tasks run before the check, because they can use the room up.
         let_others_run().await;
-        self.state().pauses.sleep_if_due(self.term()).await;
+        self.state().pauses.sleep_if_due(self.tenure()).await;
 
         self.with_room(|_| ()).await
     }
 
     /// Runs `step` at a moment when there is room, so that no other call can use it up first. The calls that
     /// keep waiting form a line, so that a release wakes only those that fit.
-    pub(super) async fn with_room<T>(&self, step: impl FnOnce(&mut Draft) -> T) -> Result<T, EngineError> {
-        self.state().line.wait(&**self.term().log.rt(), pin!(self.try_until_room(step))).await
+    pub(super) async fn with_room<T>(
+        &self,
+        step: impl FnOnce(&mut LeaderImage) -> T,
+    ) -> Result<T, EngineError> {
+        self.state().line.wait(&**self.tenure().log.rt(), pin!(self.try_until_room(step))).await
     }
 
-    async fn try_until_room<T>(&self, step: impl FnOnce(&mut Draft) -> T) -> Result<T, EngineError> {
-        let (term, mut step) = (self.term(), step);
+    async fn try_until_room<T>(&self, step: impl FnOnce(&mut LeaderImage) -> T) -> Result<T, EngineError> {
+        let (tenure, mut step) = (self.tenure(), step);
         loop {
             self.wait_for_loader().await?;
 
-            let attempt = self.with_draft(|draft| {
-                let room = draft.room(term);
-                Ok(if room.exists(term.log.ends()) { Break(step(draft)) } else { Continue((room, step)) })
+            let attempt = self.with_image(|leader_image| {
+                let room = leader_image.room(tenure);
+                Ok(if room.exists(tenure.log.ends()) {
+                    Break(step(leader_image))
+                } else {
+                    Continue((room, step))
+                })
             });
 
             let room;
@@ -65,13 +72,13 @@ impl Leadership {
                 Break(result) => return Ok(result),
                 Continue(again) => again,
             };
-            term.wait_from(room.committed, |ends| room.exists(ends)).await?;
+            tenure.wait_from(room.committed, |ends| room.exists(ends)).await?;
         }
     }
 
     /// Once in each `LOADER_LAG`, waits until the loader has reached its goal, and sets the next one.
     async fn wait_for_loader(&self) -> Result<(), EngineError> {
-        let (log, goal) = (&self.term().log, *self.state().loader_goal.lock());
+        let (log, goal) = (&self.tenure().log, *self.state().loader_goal.lock());
         if log.rt().monotonic() < goal.at + LOADER_LAG {
             return Ok(());
         }

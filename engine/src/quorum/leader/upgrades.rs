@@ -5,7 +5,7 @@
 //! that names its directory in a fetch also supports the version.
 
 use super::controller_rules::check_support;
-use super::draft::Draft;
+use super::leader_image::LeaderImage;
 use super::leadership::{Commit, Leadership};
 use crate::quorum::error::QuorumError;
 use crate::values::election::ReplicaKey;
@@ -34,19 +34,19 @@ impl Leadership {
     /// # Cancel safety
     /// Dropping the future changes nothing.
     pub async fn upgrade_kraft_version(&self) -> Result<Commit, EngineError> {
-        self.retry_for(self.member().inner.timers.fetch_wait(), |draft| {
-            if let Some(commit) = self.earlier_upgrade(draft) {
+        self.retry_for(self.member().inner.timers.fetch_wait(), |leader_image| {
+            if let Some(commit) = self.earlier_upgrade(leader_image) {
                 return Ok(commit);
             }
-            check_support(draft.image(), self.member().id(), Feature::KRaftVersion.name(), DYNAMIC)?;
+            check_support(leader_image.image(), self.member().id(), Feature::KRaftVersion.name(), DYNAMIC)?;
             self.member().other_voters().into_iter().try_for_each(|voter| self.check_caught_up(voter))?;
 
             let voters = self.member().voters().into_iter().map(|voter| self.dynamic_entry(voter));
             let voters = voters.collect::<Result<_, _>>()?;
-            self.term().with_replicas(|replicas, _| replicas.expect_upgrade())?;
+            self.tenure().with_replicas(|replicas, _| replicas.expect_upgrade())?;
 
             let version = KRaftVersion { kraft_version: DYNAMIC, ..KRaftVersion::default() };
-            self.append_voters(draft, Some(ControlRecord::KRaftVersion(version)), voters)
+            self.append_voters(leader_image, Some(ControlRecord::KRaftVersion(version)), voters)
         })
         .await
     }
@@ -65,14 +65,14 @@ impl Leadership {
     /// already; then wait for [`room`](Leadership::room). The leadership is not active. These refusals change nothing.
     #[doc(alias = "KIP-1262")]
     pub fn upgrade_to_cluster_id_record(&self) -> Result<Commit, EngineError> {
-        let end = self.with_draft_blocking(|draft| self.append_cluster_id(draft))?;
+        let end = self.with_image_blocking(|leader_image| self.append_cluster_id(leader_image))?;
         Ok(self.commit_of(end))
     }
 
-    fn earlier_upgrade(&self, draft: &Draft) -> Option<Commit> {
+    fn earlier_upgrade(&self, leader_image: &LeaderImage) -> Option<Commit> {
         // The log does not know a batch that is only queued. No other change of static voters is possible.
-        let is_appended = self.member().kraft_version() >= DYNAMIC || draft.voters_end > Offset::ZERO;
-        is_appended.then(|| self.commit_of(draft.end()))
+        let is_appended = self.member().kraft_version() >= DYNAMIC || leader_image.voters_end > Offset::ZERO;
+        is_appended.then(|| self.commit_of(leader_image.end()))
     }
 
     fn dynamic_entry(&self, voter: Voter) -> Result<Voter, EngineError> {
@@ -81,24 +81,24 @@ impl Leadership {
             // Its own entry among its static voters may be a name that only its machine knows.
             (member.configured_entry().unwrap_or(voter), Some(member.key().directory_id))
         } else {
-            (voter, self.term().with_replicas(|replicas, _| replicas.directory_of(key))?)
+            (voter, self.tenure().with_replicas(|replicas, _| replicas.directory_of(key))?)
         };
 
         let directory_id = known.ok_or(QuorumError::NotFetching { node: key.id })?;
         Ok(Voter { directory_id, kraft_version_max: KRAFT_VERSION_MAX, ..voter })
     }
 
-    fn append_cluster_id(&self, draft: &mut Draft) -> Result<Offset, EngineError> {
+    fn append_cluster_id(&self, leader_image: &mut LeaderImage) -> Result<Offset, EngineError> {
         // The records of an earlier call may still wait for their commit.
-        if draft.image().cluster_id().is_some() {
-            return Ok(draft.end());
+        if leader_image.image().cluster_id().is_some() {
+            return Ok(leader_image.end());
         }
 
         let version = MetadataVersion::WITH_CLUSTER_ID;
         let member = self.member();
-        check_support(draft.image(), member.id(), METADATA_VERSION, version.0)?;
+        check_support(leader_image.image(), member.id(), METADATA_VERSION, version.0)?;
         let id = member.cluster_id().get().ok_or(QuorumError::NoClusterId { node: member.id() })?;
 
-        draft.upgrade_metadata_version(self.term(), version, &id)
+        leader_image.upgrade_metadata_version(self.tenure(), version, &id)
     }
 }

@@ -7,7 +7,7 @@
 //! Recent fetches show whether the new voters can commit. An addition needs no new one, because a Kafka node sends none while it asks
 //! to be added.
 
-use super::draft::Draft;
+use super::leader_image::LeaderImage;
 use super::leadership::{Commit, Leadership};
 use crate::quorum::error::QuorumError;
 use crate::sync::backoff::Backoff;
@@ -48,19 +48,19 @@ impl Leadership {
             kraft_version_max: KRAFT_VERSION_MAX,
             ..Voter::default()
         };
-        self.retry_for(self.member().inner.timers.fetch_wait(), |draft| {
-            let mut voters = self.changeable_voters(draft)?;
+        self.retry_for(self.member().inner.timers.fetch_wait(), |leader_image| {
+            let mut voters = self.changeable_voters(leader_image)?;
             self.check_new(&voters, &new)?;
             self.check_caught_up(key)?;
 
             // A Kafka broker fetches as a controller does.
-            let image = draft.image();
+            let image = leader_image.image();
             if image.brokers().get(&id.0).is_some() && image.controllers().get(&id.0).is_none() {
                 return Err(QuorumError::IsBroker { node: id }.into());
             }
 
             voters.push(new.clone());
-            self.append_voters(draft, None, voters)
+            self.append_voters(leader_image, None, voters)
         })
         .await
     }
@@ -73,14 +73,14 @@ impl Leadership {
     /// `Retry` until the last change is committed. The quorum is static, the key is not that of a voter, or no
     /// endpoint is for the first controller listener of the leader. These refusals change nothing.
     pub fn update_voter(&self, key: ReplicaKey, endpoints: Vec<Endpoint>) -> Result<Commit, EngineError> {
-        self.with_draft_blocking(|draft| {
-            let mut voters = self.changeable_voters(draft)?;
+        self.with_image_blocking(|leader_image| {
+            let mut voters = self.changeable_voters(leader_image)?;
             let voter = voters.iter_mut().find(|voter| ReplicaKey::from(&**voter).names(key));
             let voter = voter.ok_or(QuorumError::UnknownVoter { node: key.id })?;
 
             self.member().check_endpoints(key.id, &endpoints)?;
             voter.endpoints = endpoints;
-            self.append_voters(draft, None, voters)
+            self.append_voters(leader_image, None, voters)
         })
     }
 
@@ -95,9 +95,9 @@ impl Leadership {
     /// # Cancel safety
     /// Dropping the future changes nothing.
     pub async fn remove_voter(&self, node: NodeId) -> Result<Commit, EngineError> {
-        let since = self.term().log.rt().monotonic();
-        self.retry_for(self.member().inner.timers.check_period(), |draft| {
-            let mut voters = self.changeable_voters(draft)?;
+        let since = self.tenure().log.rt().monotonic();
+        self.retry_for(self.member().inner.timers.check_period(), |leader_image| {
+            let mut voters = self.changeable_voters(leader_image)?;
             // If it were one of two voters, and stopped before the other had this record, neither could ever be elected.
             if node == self.member().id() {
                 return Err(QuorumError::RemovesLeader { node }.into());
@@ -106,10 +106,10 @@ impl Leadership {
             voters.remove(at.ok_or(QuorumError::UnknownVoter { node })?);
 
             let left = Vec::from_iter(voters.iter().map(ReplicaKey::from));
-            if !self.term().with_replicas(|replicas, _| replicas.can_elect(&left, since))? {
+            if !self.tenure().with_replicas(|replicas, _| replicas.can_elect(&left, since))? {
                 return Err(QuorumError::TooFewLeft { node }.into());
             }
-            self.append_voters(draft, None, voters)
+            self.append_voters(leader_image, None, voters)
         })
         .await
     }
@@ -118,12 +118,12 @@ impl Leadership {
     pub(super) async fn retry_for(
         &self,
         patience: Duration,
-        change: impl Fn(&mut Draft) -> Result<Commit, EngineError>,
+        change: impl Fn(&mut LeaderImage) -> Result<Commit, EngineError>,
     ) -> Result<Commit, EngineError> {
-        let rt = self.term().log.rt();
+        let rt = self.tenure().log.rt();
         let (end, mut backoff) = (rt.monotonic() + patience, Backoff::default());
         loop {
-            match self.with_draft(&change).await {
+            match self.with_image(&change).await {
                 Err(error) if error.kind() == ErrorKind::Retry && rt.monotonic() < end => {}
                 done => return done,
             }
@@ -145,19 +145,19 @@ impl Leadership {
     /// Fails unless its recent fetches show that this node can be a voter.
     pub(super) fn check_caught_up(&self, key: ReplicaKey) -> Result<(), EngineError> {
         let since =
-            self.term().log.rt().monotonic().saturating_sub(self.member().inner.timers.check_period());
-        if !self.term().with_replicas(|replicas, _| replicas.has_caught_up(key, since))? {
+            self.tenure().log.rt().monotonic().saturating_sub(self.member().inner.timers.check_period());
+        if !self.tenure().with_replicas(|replicas, _| replicas.has_caught_up(key, since))? {
             return Err(QuorumError::NotFetching { node: key.id }.into());
         }
-        if !self.term().with_replicas(|replicas, _| replicas.names_cluster(key))? {
+        if !self.tenure().with_replicas(|replicas, _| replicas.names_cluster(key))? {
             return Err(QuorumError::NoClusterId { node: key.id }.into());
         }
         Ok(())
     }
 
-    fn changeable_voters(&self, draft: &Draft) -> Result<Vec<Voter>, EngineError> {
-        let log = &self.term().log;
-        if log.high_watermark() < draft.voters_end {
+    fn changeable_voters(&self, leader_image: &LeaderImage) -> Result<Vec<Voter>, EngineError> {
+        let log = &self.tenure().log;
+        if log.high_watermark() < leader_image.voters_end {
             return Err(QuorumError::ChangePending.into());
         }
         if log.kraft_version() == 0 {
@@ -169,18 +169,19 @@ impl Leadership {
     /// Appends one batch with the voters, and with `first` before them.
     pub(super) fn append_voters(
         &self,
-        draft: &mut Draft,
+        leader_image: &mut LeaderImage,
         first: Option<ControlRecord<'_>>,
         voters: Vec<Voter>,
     ) -> Result<Commit, EngineError> {
-        let term = self.term();
+        let tenure = self.tenure();
         let record = ControlRecord::Voters(VoterSet { voters, ..VoterSet::default() });
-        let batch = term.log.control_batch(term.epoch, first.into_iter().chain([record]))?;
+        let batch = tenure.log.control_batch(tenure.epoch, first.into_iter().chain([record]))?;
 
-        let queued = term.log.append_as_leader(term.epoch, batch);
-        let end = queued.map_err(|error| term.check().err().unwrap_or_else(|| error.into()))?.appended.end();
-        draft.voters_end = end;
-        draft.advance_to(term, end);
+        let queued = tenure.log.append_as_leader(tenure.epoch, batch);
+        let end =
+            queued.map_err(|error| tenure.check().err().unwrap_or_else(|| error.into()))?.appended.end();
+        leader_image.voters_end = end;
+        leader_image.advance_to(tenure, end);
         Ok(self.commit_of(end))
     }
 }

@@ -3,8 +3,8 @@
 //! Each answer tells its client something about the state, also one that changes nothing. If the call has added
 //! records, their commit proves that state. Otherwise it waits as a read does (`reads.rs`).
 
-use super::draft::Draft;
 use super::encoded::Encoded;
+use super::leader_image::LeaderImage;
 use super::leadership::Leadership;
 use crate::quorum::error::QuorumError;
 use crate::values::engine_error::EngineError;
@@ -71,7 +71,7 @@ impl Leadership {
         &self,
         decide: impl FnOnce(&Image, &mut NewRecords) -> Result<T, EngineError>,
     ) -> Result<T, EngineError> {
-        match self.with_room(|draft| self.decide(draft, decide)).await? {
+        match self.with_room(|leader_image| self.decide(leader_image, decide)).await? {
             Decision::Appended { answer, end } => match self.commit_of(end).committed().await {
                 Ok(_) => Ok(answer),
                 Err(cause) => Err(QuorumError::OutcomeUnknown { cause: Arc::new(cause) }.into()),
@@ -85,20 +85,20 @@ impl Leadership {
 
     fn decide<T>(
         &self,
-        draft: &mut Draft,
+        leader_image: &mut LeaderImage,
         decide: impl FnOnce(&Image, &mut NewRecords) -> Result<T, EngineError>,
     ) -> Decision<T> {
-        let seen_end = draft.end();
+        let seen_end = leader_image.end();
         let unchanged = |answer| Decision::Unchanged { answer, seen_end };
 
-        let mut records = NewRecords { encoded: Ok(Encoded::empty(draft.version())) };
-        let (answer, records) = match (decide(draft.image(), &mut records), records.encoded) {
+        let mut records = NewRecords { encoded: Ok(Encoded::empty(leader_image.version())) };
+        let (answer, records) = match (decide(leader_image.image(), &mut records), records.encoded) {
             (Err(error), _) | (_, Err(error)) => return unchanged(Err(error)),
             (Ok(answer), Ok(records)) if records.is_empty() => return unchanged(Ok(answer)),
             (Ok(answer), Ok(records)) => (answer, records),
         };
 
-        match self.append_to(draft, records) {
+        match self.append_to(leader_image, records) {
             Ok(end) => Decision::Appended { answer, end },
             Err(refusal) => unchanged(Err(refusal)),
         }

@@ -24,7 +24,7 @@ pub(super) async fn confirm_reads(context: &Context<impl Calls>, leadership: &Le
     loop {
         let read = reads.newest();
         if !reads.is_confirmed(read) {
-            let voters = match leadership.term().with_replicas(|all, voters| all.fetching_voters(voters)) {
+            let voters = match leadership.tenure().with_replicas(|all, voters| all.fetching_voters(voters)) {
                 Ok(voters) => voters,
                 Err(ended) => return ended,
             };

@@ -2,7 +2,7 @@
 
 use super::confirming::confirm_reads;
 use super::context::{Calls, Context, first_of};
-use crate::contents::replicas::Replicas;
+use crate::log_state::replicas::Replicas;
 use crate::quorum::error::QuorumError;
 use crate::quorum::leader::leadership::Leadership;
 use crate::quorum::member::Member;
@@ -93,7 +93,7 @@ async fn append_no_ops(context: &Context<impl Calls>, leadership: &Leadership) -
 async fn keep_followers(context: &Context<impl Calls>, leadership: &Leadership) -> EngineError {
     let interval = context.timers.check_period() / STEPS_PER_PERIOD;
     loop {
-        let was_handing_over = leadership.state().draft.is_handing_over();
+        let was_handing_over = leadership.state().leader_image.is_handing_over();
         for _ in 0..STEPS_PER_PERIOD {
             // Also to a voter that fetches: its wrong address would otherwise show only in the next election.
             let voters = context.member.other_voters().into_iter();
@@ -104,7 +104,7 @@ async fn keep_followers(context: &Context<impl Calls>, leadership: &Leadership) 
         if was_handing_over {
             let _ = leadership.resign();
         }
-        if let Err(ended) = leadership.term().with_replicas(Replicas::forget_silent) {
+        if let Err(ended) = leadership.tenure().with_replicas(Replicas::forget_silent) {
             return ended;
         }
     }
@@ -130,7 +130,7 @@ async fn announce(context: &Context<impl Calls>, leadership: &Leadership, voter:
     };
 
     let is_answered = answer.as_ref().is_some_and(|answer| answer.result.is_ok());
-    let is_wrong = leadership.term().with_replicas(|all, _| all.note_announcement(voter, is_answered));
+    let is_wrong = leadership.tenure().with_replicas(|all, _| all.note_announcement(voter, is_answered));
     if let Ok(true) = is_wrong {
         member.warn_once(format!(
             "{peer} fetches, but does not answer at that address, so the next election can fail; check its \
@@ -152,6 +152,6 @@ async fn announce(context: &Context<impl Calls>, leadership: &Leadership, voter:
 
 impl Drop for EndOnDrop {
     fn drop(&mut self) {
-        self.0.term().end_because("the future of `run` was dropped");
+        self.0.tenure().end_because("the future of `run` was dropped");
     }
 }

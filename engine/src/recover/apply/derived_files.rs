@@ -2,11 +2,11 @@
 //!
 //! Open replaces those that are missing, damaged, or disagree with the batches. On a full disk they wait.
 
-use crate::contents::epochs::{EpochCache, epoch_at};
-use crate::contents::segment::{Indexer, Segment, encode_time_index};
 use crate::files::steps::FILE_MODE;
+use crate::log_state::epochs::{EpochCache, epoch_at};
+use crate::log_state::segment::{Indexer, Segment, encode_time_index};
 use crate::recover::apply::partition_dir::Apply;
-use crate::recover::decide::survey::Survey;
+use crate::recover::decide::scan_result::ScanResult;
 use crate::recover::read::known_segment::KnownSegment;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::snapshot::head::Inspected;
@@ -86,15 +86,18 @@ impl Apply<'_> {
 
     /// Compares the epoch checkpoint with the batches, and replaces it if they differ. Kafka would use
     /// the file as it is.
-    pub(super) async fn write_epochs(&mut self, survey: &Survey) -> Result<Vec<EpochEntry>, IoError> {
-        let derived = starting_at(survey.gathered.epochs.clone(), survey.plan.start);
+    pub(super) async fn write_epochs(
+        &mut self,
+        scan_result: &ScanResult,
+    ) -> Result<Vec<EpochEntry>, IoError> {
+        let derived = starting_at(scan_result.gathered.epochs.clone(), scan_result.plan.start);
         if self.found.epochs_exist {
-            let log = survey.plan.start..survey.gathered.end;
+            let log = scan_result.plan.start..scan_result.gathered.end;
             self.report.epochs_rebuilt = match &self.found.epochs {
-                Ok(entries) if agrees(log, &survey.inspected, &derived, entries) => {
+                Ok(entries) if agrees(log, &scan_result.inspected, &derived, entries) => {
                     // If the file had an epoch after the end of the log, `lost_end_hints` has removed that
                     // entry, or on a full disk the complete file. It is then written again below.
-                    if !self.found.has_epoch_after(survey.gathered.end) {
+                    if !self.found.has_epoch_after(scan_result.gathered.end) {
                         return Ok(derived);
                     }
                     Some("it has an epoch that begins after the end of the log".to_owned())
@@ -110,7 +113,7 @@ impl Apply<'_> {
         }
 
         let text = if derived.is_empty() { String::new() } else { epochs::format(&derived) };
-        self.replace_or_wait(names::LEADER_EPOCH_CHECKPOINT, text.as_bytes()).await?;
+        self.replace_unless_full(names::LEADER_EPOCH_CHECKPOINT, text.as_bytes()).await?;
         Ok(derived)
     }
 
@@ -119,10 +122,10 @@ impl Apply<'_> {
             return Ok(());
         }
         let text = PartitionMetadata::CLUSTER_METADATA.format();
-        self.replace_or_wait(names::PARTITION_METADATA, text.as_bytes()).await
+        self.replace_unless_full(names::PARTITION_METADATA, text.as_bytes()).await
     }
 
-    pub(super) async fn replace_or_wait(&mut self, name: &str, bytes: &[u8]) -> Result<(), IoError> {
+    pub(super) async fn replace_unless_full(&mut self, name: &str, bytes: &[u8]) -> Result<(), IoError> {
         let replaced = self.replace(name, bytes).await;
         let path: PathBuf = self.part_dir.join(name);
         self.report.note_if_disk_is_full(&path, bytes.len() as u64, replaced).map(drop)

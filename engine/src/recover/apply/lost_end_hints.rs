@@ -8,7 +8,7 @@
 //! No step here needs free space.
 
 use crate::files::steps::FILE_MODE;
-use crate::recover::decide::survey::Survey;
+use crate::recover::decide::scan_result::ScanResult;
 use crate::recover::read::found_dir::FoundDir;
 use crate::values::error::fences;
 use crate::values::ids::Offset;
@@ -22,14 +22,14 @@ pub(crate) async fn correct(
     disk: &dyn Disk,
     part_dir: &Path,
     found: &mut FoundDir,
-    survey: &Survey,
+    scan_result: &ScanResult,
 ) -> Result<(), IoError> {
     // A log that a snapshot replaces may be longer or shorter than the snapshot.
-    let log_end = survey.gathered.end;
-    let end = survey.plan.truncate_fully_to.map_or(log_end, |id| id.end_offset.min(log_end));
+    let log_end = scan_result.gathered.end;
+    let end = scan_result.plan.truncate_fully_to.map_or(log_end, |id| id.end_offset.min(log_end));
 
     rename_producer_snapshots(disk, part_dir, found, end).await?;
-    remove_later_indexes(disk, part_dir, found, survey).await?;
+    remove_later_indexes(disk, part_dir, found, scan_result).await?;
     cut_epochs(disk, part_dir, found, end).await
 }
 
@@ -61,9 +61,9 @@ async fn remove_later_indexes(
     disk: &dyn Disk,
     part_dir: &Path,
     found: &FoundDir,
-    survey: &Survey,
+    scan_result: &ScanResult,
 ) -> Result<(), IoError> {
-    let last = survey.segments.last().map(|segment| segment.base);
+    let last = scan_result.segments.last().map(|segment| segment.base);
     let later = Vec::from_iter(found.indexes.iter().filter(|(base, _)| Some(*base) > last));
     if later.is_empty() {
         return Ok(());

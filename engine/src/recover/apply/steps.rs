@@ -12,18 +12,18 @@
 //!
 //! On a full disk, `full_disk` decides which files can wait.
 
-use crate::contents::segment::Segment;
-use crate::contents::state::{STATE_FILE, State};
 use crate::files::active_segment::ActiveSegment;
 use crate::files::snapshot::publish::sync_copied;
 use crate::files::steps::{check_len_max, protect_records, remove_segment};
+use crate::log_state::segment::Segment;
+use crate::log_state::state::{STATE_FILE, State};
 use crate::recover::apply::cut_copies::{self, End, Held};
 use crate::recover::apply::derived_files::{IndexesWritten, SegmentKind};
 use crate::recover::apply::full_disk::{BLOCK_BYTES, needs_space};
 use crate::recover::apply::partition_dir::Apply;
 use crate::recover::apply::unused_snapshots::remove_left_overs;
 use crate::recover::decide::log_scan::TruncateAt;
-use crate::recover::decide::survey::Survey;
+use crate::recover::decide::scan_result::ScanResult;
 use crate::recover::read::kafka_signs::KafkaSign;
 use crate::recover::read::known_segment::KnownSegment;
 use crate::values::ids::{Offset, SnapshotId};
@@ -49,21 +49,21 @@ pub(crate) struct Applied {
 
 impl Apply<'_> {
     /// Does everything that comes before the state file.
-    pub(crate) async fn apply(&mut self, survey: &mut Survey) -> Result<Applied, OpenError> {
+    pub(crate) async fn apply(&mut self, scan_result: &mut ScanResult) -> Result<Applied, OpenError> {
         protect_records(self.disk, self.part_dir).await;
         protect_records(self.disk, &self.part_dir.with_file_name(names::BOOTSTRAP_CHECKPOINT)).await;
 
         self.remove_temporary_files().await?;
-        if let Some(at) = survey.truncate_at.take() {
-            self.truncate(survey, at).await?;
+        if let Some(at) = scan_result.truncate_at.take() {
+            self.truncate(scan_result, at).await?;
         }
-        for segment in std::mem::take(&mut survey.deleted) {
+        for segment in std::mem::take(&mut scan_result.deleted) {
             self.remove_segment(segment.base).await?;
         }
-        if let Some(id) = survey.plan.truncate_fully_to {
-            return self.truncate_fully(survey, id).await;
+        if let Some(id) = scan_result.plan.truncate_fully_to {
+            return self.truncate_fully(scan_result, id).await;
         }
-        self.rewrite(survey).await?;
+        self.rewrite(scan_result).await?;
         if let (Some(KafkaSign::PreallocatedIndex), Some(old)) = (self.found.kafka_sign, &self.found.state) {
             // The next step replaces the preallocated index of Kafka, which is the only sign that the state
             // file is outdated. So the state file is replaced first, and that cannot wait for space.
@@ -71,16 +71,16 @@ impl Apply<'_> {
             self.replace(STATE_FILE, state.encode().as_bytes()).await.map_err(needs_space(BLOCK_BYTES))?;
         }
         let mut segments = Vec::new();
-        let mut known = std::mem::take(&mut survey.segments);
+        let mut known = std::mem::take(&mut scan_result.segments);
         let newest = known.pop();
         for mut known in known {
             segments.push(self.write_index_files(&mut known, SegmentKind::Sealed).await?.segment);
         }
         let active = match newest {
             Some(known) => self.open_active(known, &mut segments).await?,
-            None => self.create_active(survey.gathered.end, &mut segments).await?,
+            None => self.create_active(scan_result.gathered.end, &mut segments).await?,
         };
-        let epochs = self.write_epochs(survey).await?;
+        let epochs = self.write_epochs(scan_result).await?;
         self.write_partition_metadata().await?;
         Ok(Applied { active, segments, epochs })
     }
@@ -112,17 +112,17 @@ impl Apply<'_> {
 
     /// Copies what is removed into `kraftlog.cut/`, then removes it: later segments first, the newest of them
     /// first.
-    async fn truncate(&mut self, survey: &mut Survey, at: TruncateAt) -> Result<(), OpenError> {
-        let known = &mut survey.segments[at.segment];
+    async fn truncate(&mut self, scan_result: &mut ScanResult, at: TruncateAt) -> Result<(), OpenError> {
+        let known = &mut scan_result.segments[at.segment];
         let mut ends = vec![End { segment: known.base, path: &known.path, bytes: at.position..at.data_end }];
-        for later in &survey.after_truncation {
+        for later in &scan_result.after_truncation {
             ends.push(End { segment: later.base, path: &later.path, bytes: 0..later.len });
         }
         ends.retain(|end| !end.bytes.is_empty());
         let bytes = ends.iter().map(End::len_bytes).sum();
         let file = self.disk.open(&known.path, OpenHow::Write).await?;
         let (mut kept, held) = self.keep(&ends, &*file, at.data_end).await?;
-        for later in survey.after_truncation.iter().rev() {
+        for later in scan_result.after_truncation.iter().rev() {
             self.remove_segment(later.base).await?;
         }
         file.set_len(at.position).await?;
@@ -131,12 +131,12 @@ impl Apply<'_> {
         kept.extend(cut_copies::write_held(self.disk, self.part_dir, held).await?);
         self.report.zero_tail_bytes = known.file_len - at.data_end;
         known.file_len = at.position;
-        if bytes > 0 || !survey.after_truncation.is_empty() {
+        if bytes > 0 || !scan_result.after_truncation.is_empty() {
             self.report.torn_tail = Some(TornTail {
                 path: known.path.clone(),
                 position: at.position,
                 bytes,
-                end: survey.gathered.end,
+                end: scan_result.gathered.end,
                 reason: at.reason,
                 kept,
             });
@@ -179,32 +179,36 @@ impl Apply<'_> {
 
     /// Replaces the log by a snapshot: records the intent, removes the old segments, oldest first, and
     /// creates one at the end of the snapshot.
-    async fn truncate_fully(&mut self, survey: &mut Survey, id: SnapshotId) -> Result<Applied, OpenError> {
+    async fn truncate_fully(
+        &mut self,
+        scan_result: &mut ScanResult,
+        id: SnapshotId,
+    ) -> Result<Applied, OpenError> {
         let intent = State { intent: Some(id), ..State::blank() };
         sync_copied(self.disk, self.part_dir, id).await?;
         let replaced = self.replace(STATE_FILE, intent.encode().as_bytes()).await;
         replaced.map_err(needs_space(BLOCK_BYTES))?;
-        for segment in survey.segments.drain(..) {
+        for segment in scan_result.segments.drain(..) {
             self.remove_segment(segment.base).await?;
         }
         let mut segments = Vec::new();
         let active = self.create_active(id.end_offset, &mut segments).await?;
-        survey.gathered.end = id.end_offset;
-        survey.gathered.epochs.clear();
-        survey.gathered.control.clear();
-        survey.gathered.marks.truncate_to(Offset::ZERO);
-        survey.gathered.last = None;
+        scan_result.gathered.end = id.end_offset;
+        scan_result.gathered.epochs.clear();
+        scan_result.gathered.control.clear();
+        scan_result.gathered.marks.truncate_to(Offset::ZERO);
+        scan_result.gathered.last = None;
         self.report.truncated_to = Some(id);
-        let epochs = self.write_epochs(survey).await?;
+        let epochs = self.write_epochs(scan_result).await?;
         self.write_partition_metadata().await?;
         Ok(Applied { active, segments, epochs })
     }
 
     /// Writes the bytes again that the page cache may have and the disk may not. A sync alone is not enough:
     /// after a failed sync, the next one returns success without having written them.
-    async fn rewrite(&mut self, survey: &Survey) -> Result<(), OpenError> {
-        let Some((first, from)) = survey.rewrite_from else { return Ok(()) };
-        for (at, known) in survey.segments.iter().enumerate().skip(first) {
+    async fn rewrite(&mut self, scan_result: &ScanResult) -> Result<(), OpenError> {
+        let Some((first, from)) = scan_result.rewrite_from else { return Ok(()) };
+        for (at, known) in scan_result.segments.iter().enumerate().skip(first) {
             let from = if at == first { from } else { 0 };
             let file = self.disk.open(&known.path, OpenHow::Write).await?;
             if from < known.valid {

@@ -1,7 +1,7 @@
 //! What open does with snapshot files that it does not use: it renames damaged ones and removes temporary
 //! ones.
 
-use crate::contents::catalog::checkpoint_path;
+use crate::log_state::catalog::checkpoint_path;
 use crate::values::ids::SnapshotId;
 use kraftlog_io::{Disk, IoError};
 use std::path::{Path, PathBuf};

@@ -4,7 +4,7 @@
 //! end can have the same files. So each rule here is as narrow as the files allow, and `lost_end` still
 //! reports such a file, as a hint.
 
-use crate::contents::state::LastBatch;
+use crate::log_state::state::LastBatch;
 use crate::recover::decide::membership::Membership;
 use crate::recover::read::found_dir::FoundDir;
 use crate::recover::read::index_files::IndexFiles;

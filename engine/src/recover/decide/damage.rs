@@ -11,9 +11,9 @@
 //!
 //! `read/bad_batch.rs`, `read/foreign_bytes.rs`, and `read/after_bad_batch.rs` read the file.
 
-use crate::contents::epochs::epoch_at;
-use crate::contents::state::{GROUP_BYTES_MAX_UNKNOWN, LastBatch, State};
 use crate::files::steps::SECTOR_BYTES;
+use crate::log_state::epochs::epoch_at;
+use crate::log_state::state::{GROUP_BYTES_MAX_UNKNOWN, LastBatch, State};
 use crate::recover::read::after_bad_batch;
 use crate::recover::read::after_bad_batch::{AfterBadBatch, DataEnd, ValidBatches};
 use crate::recover::read::bad_batch::{LastWrite, Written, how_written};
@@ -87,7 +87,7 @@ impl Damage<'_> {
                 return Ok(Verdict::Corrupt(None));
             }
         };
-        if let Some(corrupt) = self.look_at_later_segments().await? {
+        if let Some(corrupt) = self.check_later_segments().await? {
             return Ok(corrupt);
         }
 
@@ -123,7 +123,7 @@ impl Damage<'_> {
 
     /// A segment is complete when the next one is created. So a later segment can prove that the bad batch is
     /// no torn write. `None` if none does.
-    async fn look_at_later_segments(&self) -> Result<Option<Verdict>, IoError> {
+    async fn check_later_segments(&self) -> Result<Option<Verdict>, IoError> {
         let (expected, epoch) = (self.gathered.end, self.gathered.last_epoch);
         let mut with_data = self.later.iter().filter(|later| later.len > 0);
         if let Some(later) = with_data.next() {

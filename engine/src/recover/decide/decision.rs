@@ -1,12 +1,12 @@
 //! What open decides about the log before it changes a file.
 
-use crate::contents::control::ControlHistory;
-use crate::contents::vote::OwnId;
+use crate::log_state::control::ControlHistory;
+use crate::log_state::vote::OwnId;
 use crate::recover::decide::crash_states::LogEnd;
 use crate::recover::decide::lost_end::{Conclusion, Signs};
 use crate::recover::decide::membership::{Membership, voter_ids};
 use crate::recover::decide::node_id::own_id;
-use crate::recover::decide::survey::{Survey, lost_records, survey};
+use crate::recover::decide::scan_result::{ScanResult, lost_records, scan_result};
 use crate::recover::decide::vanished_log::check_not_vanished;
 use crate::recover::decide::voters::{check_static_voters, control_history};
 use crate::recover::read::found_dir::{self, FoundDir};
@@ -23,7 +23,7 @@ use std::path::Path;
 /// A directory that can be opened.
 pub(crate) struct Decision {
     pub(crate) found: FoundDir,
-    pub(crate) survey: Survey,
+    pub(crate) scan_result: ScanResult,
     /// The newest voter set in the log or in a snapshot.
     pub(crate) voters: Option<VoterSet>,
     pub(crate) accepted: Accepted,
@@ -40,7 +40,7 @@ pub(crate) struct Accepted {
 /// A log whose segments and snapshots can be used. Its other files and the configuration can still contradict them.
 pub(crate) struct Reading {
     pub(crate) found: FoundDir,
-    pub(crate) survey: Survey,
+    pub(crate) scan_result: ScanResult,
     pub(crate) control: ControlHistory,
 }
 
@@ -52,12 +52,12 @@ pub(crate) fn decide<'a>(
     config: &'a LogConfig,
 ) -> BoxFuture<'a, Result<Decision, OpenError>> {
     Box::pin(async move {
-        let found = found_dir::look(disk, part_dir, config).await?;
+        let found = found_dir::read(disk, part_dir, config).await?;
         let reading = Reading::of(disk, part_dir, config, found).await?;
         let accepted = reading.accept(disk, part_dir, config).await?;
 
         let voters = reading.recorded_voters().cloned();
-        Ok(Decision { found: reading.found, survey: reading.survey, voters, accepted })
+        Ok(Decision { found: reading.found, scan_result: reading.scan_result, voters, accepted })
     })
 }
 
@@ -83,9 +83,9 @@ impl Reading {
         config: &LogConfig,
         found: FoundDir,
     ) -> Result<Reading, OpenError> {
-        let survey = survey(disk, part_dir, config, &found).await?;
-        let control = control_history(config, &survey)?;
-        Ok(Reading { found, survey, control })
+        let scan_result = scan_result(disk, part_dir, config, &found).await?;
+        let control = control_history(config, &scan_result)?;
+        Ok(Reading { found, scan_result, control })
     }
 
     /// Refuses other static voters, a voter that has lost records, and the directory of another node.
@@ -95,12 +95,12 @@ impl Reading {
         part_dir: &Path,
         config: &LogConfig,
     ) -> Result<Accepted, OpenError> {
-        let Reading { found, survey, control } = self;
+        let Reading { found, scan_result, control } = self;
         check_static_voters(config, part_dir, found.quorum.as_ref(), control.last_kraft_version())?;
 
         let Conclusion { end, proof, hint, .. } = self.judge_end(disk, part_dir, config).await?;
         if let Some(proof) = proof.as_ref().filter(|_| config.role == Role::Voter) {
-            return Err(lost_records(proof, part_dir, &survey.segments, survey.gathered.end));
+            return Err(lost_records(proof, part_dir, &scan_result.segments, scan_result.gathered.end));
         }
         if found.segments.is_empty() {
             check_not_vanished(disk, &parent(part_dir), config.role).await?;
@@ -130,19 +130,19 @@ impl Reading {
         part_dir: &Path,
         config: &LogConfig,
     ) -> Result<Conclusion, IoError> {
-        let Reading { found, survey, .. } = self;
+        let Reading { found, scan_result, .. } = self;
         let voters = voter_ids(self.recorded_voters(), config, found.quorum.as_ref());
         let log = LogEnd {
             found,
-            extent: survey.extent(),
-            last: survey.gathered.last,
-            is_torn: survey.is_torn(),
-            indexed_end: survey.segments.last().map_or(Offset::ZERO, |last| last.indexed_end),
+            extent: scan_result.extent(),
+            last: scan_result.gathered.last,
+            is_torn: scan_result.is_torn(),
+            indexed_end: scan_result.segments.last().map_or(Offset::ZERO, |last| last.indexed_end),
             membership: Membership { node_id: config.node_id.or(found.node_id.known()), voters: &voters },
             is_live: false,
         };
 
-        let replacement = survey.plan.truncate_fully_to;
+        let replacement = scan_result.plan.truncate_fully_to;
         let is_sound = match replacement {
             // The survey has already checked the CRCs of this snapshot.
             Some(id) => snapshot_places::are_right(disk, part_dir, id).await?,

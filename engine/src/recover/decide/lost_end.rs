@@ -14,8 +14,8 @@
 //! | an entry in the last index | always: an index is written without a sync, and Kafka leaves entries when it truncates |
 //! | `quorum-state` with a later epoch | if there is a segment; and then it is a sign only on a leader of Kafka |
 
-use crate::contents::epochs::epoch_at;
-use crate::contents::state::STATE_FILE;
+use crate::log_state::epochs::epoch_at;
+use crate::log_state::state::STATE_FILE;
 use crate::recover::decide::crash_states::LogEnd;
 use crate::recover::read::found_dir::FoundDir;
 use crate::recover::read::index_files::IndexFiles;

@@ -1,6 +1,6 @@
 //! The second part of recovery: decides where the log starts and ends, or refuses it. Writes nothing.
 //!
-//! `decision` has the steps, and `survey` those that the first three rows name.
+//! `decision` has the steps, and `scan_result` those that the first three rows name.
 //!
 //! | file | its question, in the order of an open |
 //! | --- | --- |
@@ -22,6 +22,6 @@ pub(crate) mod lost_end;
 pub(crate) mod membership;
 pub(crate) mod node_id;
 pub(crate) mod outdated_vote;
-pub(crate) mod survey;
+pub(crate) mod scan_result;
 pub(crate) mod vanished_log;
 pub(crate) mod voters;

@@ -4,7 +4,7 @@
 //! voter. The real quorum would later elect a leader of the same epoch, and two voters would commit different
 //! records at one offset.
 
-use crate::contents::vote::OwnId;
+use crate::log_state::vote::OwnId;
 use crate::recover::decide::membership::{Membership, voter_ids};
 use crate::recover::read::found_dir::FoundDir;
 use crate::values::config::LogConfig;

@@ -1,7 +1,7 @@
 //! The voters and kraft.version that a directory has recorded.
 
-use crate::contents::control::ControlHistory;
-use crate::recover::decide::survey::Survey;
+use crate::log_state::control::ControlHistory;
+use crate::recover::decide::scan_result::ScanResult;
 use crate::values::config::{LogConfig, Role};
 use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::batch::Batch;
@@ -11,19 +11,22 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 /// Voters and kraft.version from the newest snapshot and the log after it.
-pub(crate) fn control_history(config: &LogConfig, survey: &Survey) -> Result<ControlHistory, OpenError> {
+pub(crate) fn control_history(
+    config: &LogConfig,
+    scan_result: &ScanResult,
+) -> Result<ControlHistory, OpenError> {
     let mut control = ControlHistory::new(config.static_voters.clone());
-    let latest = survey.plan.latest.and_then(|id| survey.inspected.iter().find(|one| one.id == id));
+    let latest = scan_result.plan.latest.and_then(|id| scan_result.inspected.iter().find(|one| one.id == id));
     match latest.map(|one| (one.id, &one.content)) {
         Some((id, Ok(head))) => control.load_snapshot(id, head.kraft_version, head.voters.clone())?,
-        _ => control.reset(survey.plan.start),
+        _ => control.reset(scan_result.plan.start),
     }
-    for (_, bytes) in &survey.gathered.control {
+    for (_, bytes) in &scan_result.gathered.control {
         if let Ok(batch) = Batch::parse(bytes) {
             batch.with_decompressed(|batch| control.apply(batch))?;
         }
     }
-    control.known_up_to(survey.gathered.end);
+    control.known_up_to(scan_result.gathered.end);
     Ok(control)
 }
 

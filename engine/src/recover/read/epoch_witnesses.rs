@@ -5,7 +5,7 @@
 //! `kraftlog.state` has each epoch before its first batch is written. But Kafka and earlier releases do not write that, and a copy
 //! of a running node can have small files that are older than its log. So a leader change may begin any epoch that no file contradicts.
 
-use crate::contents::control::changes_leader;
+use crate::log_state::control::changes_leader;
 use crate::recover::read::found_dir::FoundDir;
 use crate::values::ids::{Epoch, Offset};
 use kraftlog_codecs::batch::Batch;

@@ -1,8 +1,8 @@
 //! The files in the partition directory: one listing, and the content of the small files. Nothing is written.
 
-use crate::contents::catalog::Catalog;
-use crate::contents::state::{STATE_BYTES_MAX, STATE_FILE, State};
-use crate::contents::vote::{Forgotten, NEW_VOTER_FILE, OwnId};
+use crate::log_state::catalog::Catalog;
+use crate::log_state::state::{STATE_BYTES_MAX, STATE_FILE, State};
+use crate::log_state::vote::{Forgotten, NEW_VOTER_FILE, OwnId};
 use crate::recover::read::kafka_signs;
 use crate::recover::read::kafka_signs::KafkaSign;
 use crate::values::config::LogConfig;
@@ -78,7 +78,7 @@ pub(crate) struct FoundDir {
     pub(crate) temporary: Vec<String>,
     /// Names with a suffix of Kafka's that Kafka does not write. Open ignores them.
     pub(crate) malformed: Vec<String>,
-    /// From `meta.properties` in the directory above. [`look_at_all`] does not read it.
+    /// From `meta.properties` in the directory above. [`read_all_entries`] does not read it.
     pub(crate) node_id: OwnId,
 }
 
@@ -140,22 +140,22 @@ impl FoundDir {
 }
 
 /// Reads everything except the content of logs and snapshots.
-pub(crate) async fn look(
+pub(crate) async fn read(
     disk: &dyn Disk,
     part_dir: &Path,
     config: &LogConfig,
 ) -> Result<FoundDir, OpenError> {
-    look_at(disk, part_dir, list_through_links(disk, part_dir).await?, config).await
+    read_entries(disk, part_dir, list_through_links(disk, part_dir).await?, config).await
 }
 
-/// As [`look`], with this listing.
-pub(crate) async fn look_at(
+/// As [`read`], with this listing.
+pub(crate) async fn read_entries(
     disk: &dyn Disk,
     part_dir: &Path,
     entries: Vec<Entry>,
     config: &LogConfig,
 ) -> Result<FoundDir, OpenError> {
-    let (found, refusals) = look_at_all(disk, part_dir, entries, config).await?;
+    let (found, refusals) = read_all_entries(disk, part_dir, entries, config).await?;
     if let Some(refusal) = refusals.into_iter().next() {
         return Err(refusal);
     }
@@ -168,9 +168,9 @@ pub(crate) async fn look_at(
     Ok(FoundDir { node_id, ..found })
 }
 
-/// As [`look_at`], but continues after a small file that cannot be used, and returns the errors of such
+/// As [`read_entries`], but continues after a small file that cannot be used, and returns the errors of such
 /// files.
-pub(crate) async fn look_at_all(
+pub(crate) async fn read_all_entries(
     disk: &dyn Disk,
     part_dir: &Path,
     entries: Vec<Entry>,

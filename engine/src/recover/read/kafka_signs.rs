@@ -5,8 +5,8 @@
 //! the next append. Otherwise the next open would ignore the new state file, which it needs to tell a torn
 //! write from corruption.
 
-use crate::contents::catalog::Catalog;
-use crate::contents::state::{STATE_FILE, State};
+use crate::log_state::catalog::Catalog;
+use crate::log_state::state::{STATE_FILE, State};
 use crate::values::ids::Offset;
 use kraftlog_codecs::names::Name;
 use kraftlog_io::{Entry, EntryKind};

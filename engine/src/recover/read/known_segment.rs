@@ -1,6 +1,6 @@
 //! A segment as recovery knows it: its valid bytes, its indexes, and which index files must be replaced.
 
-use crate::contents::segment::Indexer;
+use crate::log_state::segment::Indexer;
 use crate::recover::read::found_dir::FoundSegment;
 use crate::recover::read::index_files::IndexFiles;
 use crate::recover::read::scan::Scanned;

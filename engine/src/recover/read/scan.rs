@@ -2,10 +2,10 @@
 //!
 //! Work is linear in the bytes of the file. Memory is bounded by the largest batch in it. Nothing is written.
 
-use crate::contents::control::changes_quorum;
-use crate::contents::marks::{Mark, Marks};
-use crate::contents::segment::Indexer;
-use crate::contents::state::LastBatch;
+use crate::log_state::control::changes_quorum;
+use crate::log_state::marks::{Mark, Marks};
+use crate::log_state::segment::Indexer;
+use crate::log_state::state::LastBatch;
 use crate::recover::read::batch_reader::{BatchReader, Crcs};
 use crate::recover::read::epoch_witnesses::other_epoch;
 use crate::recover::read::found_dir::FoundDir;
@@ -267,7 +267,7 @@ fn take<'b>(
     Ok(batch)
 }
 
-/// Notes the records that `contents/marks.rs` tracks, such as the begin and end of a transaction. Also notes
+/// Notes the records that `log_state/marks.rs` tracks, such as the begin and end of a transaction. Also notes
 /// records that only a newer build understands, and the state of a migration from ZooKeeper.
 ///
 /// Records that cannot be decoded are left to the reader of the log.

@@ -4,11 +4,11 @@
 //! The state file lists the segments, the epochs, and the offsets of the control records. These entries only
 //! save work. If anything in the directory disagrees with them, the complete log is read.
 
-use crate::contents::control::changes_quorum;
-use crate::contents::marks::{Mark, Marks};
-use crate::contents::segment::Indexer;
-use crate::contents::state::{LastBatch, State};
 use crate::files::steps::for_all;
+use crate::log_state::control::changes_quorum;
+use crate::log_state::marks::{Mark, Marks};
+use crate::log_state::segment::Indexer;
+use crate::log_state::state::{LastBatch, State};
 use crate::recover::read::batch_reader::BatchReader;
 use crate::recover::read::found_dir::FoundSegment;
 use crate::recover::read::index_files::IndexFiles;

@@ -1,7 +1,7 @@
 //! Checks the base offsets and epochs of the batches in a snapshot. No CRC covers these fields. Only they
 //! show that a complete batch is missing, or that the file was renamed.
 
-use crate::contents::catalog::checkpoint_path;
+use crate::log_state::catalog::checkpoint_path;
 use crate::values::ids::SnapshotId;
 use bytes::BytesMut;
 use kraftlog_codecs::batch::{BatchHeader, HEADER_BYTES};

@@ -3,22 +3,22 @@
 //! Recovery creates it. `kraftlog.state` is written from it. Lanes and handles share it under one lock, which is
 //! held only to move prepared data (see [`Observed`](crate::sync::observed::Observed)).
 //!
-//! An operation that adds data changes it *after* its I/O: [`append`](Contents::append) when the bytes can be read
-//! (perhaps only from memory, see [`end_in_files`](Contents::end_in_files)),
-//! [`synced`](Contents::synced) when they are durable. An operation that removes data changes it *before* its first
+//! An operation that adds data changes it *after* its I/O: [`append`](LogState::append) when the bytes can be read
+//! (perhaps only from memory, see [`end_in_files`](LogState::end_in_files)),
+//! [`synced`](LogState::synced) when they are durable. An operation that removes data changes it *before* its first
 //! I/O, so that no reader looks for bytes that are being removed.
 //!
-//! [`check`](Contents::check) states the invariants. It runs after each change in builds with debug assertions.
+//! [`check`](LogState::check) states the invariants. It runs after each change in builds with debug assertions.
 
-use crate::contents::catalog::Catalog;
-use crate::contents::checked::BatchSummary;
-use crate::contents::control::ControlHistory;
-use crate::contents::epochs::{EpochCache, Extent};
-use crate::contents::marks::Marks;
-use crate::contents::recent::RecentBatches;
-use crate::contents::replicas::Replicas;
-use crate::contents::segment::{Floor, Segment};
-use crate::contents::state::{LastBatch, SegmentLen, State};
+use crate::log_state::catalog::Catalog;
+use crate::log_state::checked::BatchSummary;
+use crate::log_state::control::ControlHistory;
+use crate::log_state::epochs::{EpochCache, Extent};
+use crate::log_state::marks::Marks;
+use crate::log_state::recent::RecentBatches;
+use crate::log_state::replicas::Replicas;
+use crate::log_state::segment::{Floor, Segment};
+use crate::log_state::state::{LastBatch, SegmentLen, State};
 use crate::sync::fence::Fence;
 use crate::values::ids::{Epoch, Offset, SnapshotId, VoterSet};
 use crate::values::position::EpochEnd;
@@ -77,7 +77,7 @@ pub(crate) struct Recovered {
 pub(crate) struct SegmentId(u64);
 
 /// What the log is.
-pub(crate) struct Contents {
+pub(crate) struct LogState {
     start: Offset,
     end: Offset,
     /// Epoch of the record before the log start, and so the last one of an empty log; 0 if there is none.
@@ -143,14 +143,14 @@ pub(crate) struct NewEnd {
     pub(crate) last: Option<LastBatch>,
 }
 
-impl Contents {
+impl LogState {
     /// The high watermark starts at the end of the newest snapshot, or at the log start.
-    pub(crate) fn new(found: Recovered, recent_bytes_max: usize, fence: Arc<Fence>) -> Contents {
+    pub(crate) fn new(found: Recovered, recent_bytes_max: usize, fence: Arc<Fence>) -> LogState {
         let Recovered { start, end, committed, segments, last, epochs, control, marks, snapshots } = found;
         let snapshot_end = snapshots.latest().map_or(start, |id| id.end_offset);
         let at_start = snapshots.known().filter(|(id, _)| id.end_offset == start);
         let epoch_before = at_start.map(|(id, _)| id.epoch).max().unwrap_or(Epoch::ZERO);
-        let mut contents = Contents {
+        let mut log_state = LogState {
             start,
             end,
             epoch_before,
@@ -175,10 +175,10 @@ impl Contents {
             fence,
         };
         for segment in segments {
-            contents.add_segment(segment);
+            log_state.add_segment(segment);
         }
-        contents.check();
-        contents
+        log_state.check();
+        log_state
     }
 
     /// Adds batches, which can be read from now on. `bytes` has exactly these batches.
@@ -256,8 +256,8 @@ impl Contents {
         self.snapshots.forget(id);
     }
 
-    /// From now on, nothing at or above `end` becomes committed, until [`truncate`](Contents::truncate) or
-    /// [`keep_end`](Contents::keep_end).
+    /// From now on, nothing at or above `end` becomes committed, until [`truncate`](LogState::truncate) or
+    /// [`keep_end`](LogState::keep_end).
     ///
     /// # Errors
     /// The lowest end that is allowed: the high watermark, the recorded `committed` offset, or the end of the newest snapshot.
@@ -440,7 +440,7 @@ impl Contents {
         EpochEnd { epoch: self.last_epoch(), end_offset: self.end }
     }
 
-    /// As [`position`](Contents::position), without the records that are not durable.
+    /// As [`position`](LogState::position), without the records that are not durable.
     pub(crate) fn durable_position(&self) -> EpochEnd {
         let epoch = self.epoch_before(self.durable_end).filter(|_| self.durable_end < self.end);
         EpochEnd { epoch: epoch.unwrap_or(self.last_epoch()), end_offset: self.durable_end }
@@ -526,7 +526,7 @@ impl Contents {
         self.place_in_segment(offset)
     }
 
-    /// As [`place`](Contents::place), also for records of the first segment that are below the log start.
+    /// As [`place`](LogState::place), also for records of the first segment that are below the log start.
     fn place_in_segment(&self, offset: Offset) -> Option<Placed> {
         let above = self.segments.partition_point(|(_, segment)| segment.base <= offset);
         let (id, segment) = &self.segments[above.checked_sub(1)?];
@@ -595,7 +595,7 @@ impl Contents {
         if !cfg!(debug_assertions) {
             return;
         }
-        let Contents { start, end, durable_end, high_watermark, committed, .. } = *self;
+        let LogState { start, end, durable_end, high_watermark, committed, .. } = *self;
         assert!(
             start <= durable_end && durable_end <= end,
             "start {start}, durable end {durable_end}, end {end}"

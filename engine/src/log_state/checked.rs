@@ -3,8 +3,8 @@
 //!
 //! Append and open use the same checks, so that the log never acknowledges what the next open refuses.
 
-use crate::contents::control::ControlChange;
-use crate::contents::marks::Mark;
+use crate::log_state::control::ControlChange;
+use crate::log_state::marks::Mark;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::append::AppendError;
 use kraftlog_codecs::batch::{Batch, BatchHeader};

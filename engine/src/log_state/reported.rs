@@ -1,10 +1,10 @@
 //! What the events of a `Member` have said about its role and its voters. `lane/shared/quorum_events.rs` emits them. No I/O.
 
-use crate::contents::log::Contents;
-use crate::contents::role::RoleState;
+use crate::log_state::log::LogState;
+use crate::log_state::role::RoleState;
 use crate::values::election::{Election, ReplicaKey, distinct_voters};
 use crate::values::ids::Voter;
-use crate::{contents::role::QuorumRole, values::ids::Epoch};
+use crate::{log_state::role::QuorumRole, values::ids::Epoch};
 
 /// What the events have said so far, and what only the member knows. The lock of the queue guards it.
 #[derive(Debug)]
@@ -28,8 +28,8 @@ pub(crate) struct VoterState {
 }
 
 impl Reported {
-    pub(crate) fn new(key: ReplicaKey, contents: &Contents) -> Reported {
-        let voters = VoterState::of(contents);
+    pub(crate) fn new(key: ReplicaKey, log_state: &LogState) -> Reported {
+        let voters = VoterState::of(log_state);
         Reported { key, state: None, voters, misses_leader_in: None, end_cause: None }
     }
 
@@ -42,8 +42,8 @@ impl Reported {
 }
 
 impl VoterState {
-    pub(crate) fn of(contents: &Contents) -> VoterState {
-        let control = contents.control();
+    pub(crate) fn of(log_state: &LogState) -> VoterState {
+        let control = log_state.control();
         let set = control.last_voters().map(|(_, set)| set);
 
         let mut entries = Vec::from_iter(set.into_iter().flat_map(distinct_voters).cloned());

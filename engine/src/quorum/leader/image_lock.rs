@@ -1,14 +1,14 @@
-//! Who may use the draft of a leadership, and when.
+//! Who may use the image of a leadership, and when.
 //!
-//! An append holds the draft while it checks its records, which takes seconds for millions of them. So only the
-//! calls that are not async block their thread for it. An async call waits as a task, and never holds the draft
+//! An append holds the leader's image while it checks its records, which takes seconds for millions of them. So only the
+//! calls that are not async block their thread for it. An async call waits as a task, and never holds the leader's image
 //! across an await. Two flags tell without that lock whether the leadership is active.
 //!
-//! Whoever comes first after a release gets the draft. With a queue, a thread could block behind a task that only
+//! Whoever comes first after a release gets the leader's image. With a queue, a thread could block behind a task that only
 //! this thread can run.
 
-use super::draft::Draft;
-use super::term::Term;
+use super::leader_image::LeaderImage;
+use super::tenure::Tenure;
 use crate::quorum::error::QuorumError;
 use crate::sync::observed::Observed;
 use crate::sync::{AtomicBool, Ordering, ReentrantMutex, ReentrantMutexGuard};
@@ -20,41 +20,41 @@ use std::time::Duration;
 /// task, unless another one waits already. Without that, 1,000 clients on two threads lost a third of their rate.
 const SHORT_STEP: Duration = Duration::from_micros(200);
 
-pub(crate) struct DraftLock {
+pub(crate) struct ImageLock {
     has_activated: AtomicBool,
     is_handing_over: AtomicBool,
-    /// The tasks that wait for the draft.
+    /// The tasks that wait for the leader's image.
     waiters: Observed<()>,
     /// It exists from the activation on. With a plain mutex, a closure of `write` that calls its leadership would hang.
-    draft: ReentrantMutex<RefCell<Option<Draft>>>,
+    leader_image: ReentrantMutex<RefCell<Option<LeaderImage>>>,
 }
 
 /// Wakes the tasks that wait when it is dropped, also after a panic.
 struct Held<'a> {
     // Fields are dropped in this order.
-    draft: ReentrantMutexGuard<'a, RefCell<Option<Draft>>>,
+    leader_image: ReentrantMutexGuard<'a, RefCell<Option<LeaderImage>>>,
     _waiters: WakeOnDrop<'a>,
 }
 
 struct WakeOnDrop<'a>(&'a Observed<()>);
 
-impl DraftLock {
-    pub(super) fn new() -> DraftLock {
-        DraftLock {
+impl ImageLock {
+    pub(super) fn new() -> ImageLock {
+        ImageLock {
             has_activated: AtomicBool::new(false),
             is_handing_over: AtomicBool::new(false),
             waiters: Observed::new(()),
-            draft: ReentrantMutex::default(),
+            leader_image: ReentrantMutex::default(),
         }
     }
 
-    /// True if [`activate`](DraftLock::activate) can still change something.
+    /// True if [`activate`](ImageLock::activate) can still change something.
     pub(super) fn awaits_activation(&self) -> bool {
         !self.has_activated.load(Ordering::Acquire) && !self.is_handing_over()
     }
 
-    pub(super) async fn activate(&self, first: Draft) {
-        self.when_free(|held| held.draft.replace(Some(first))).await;
+    pub(super) async fn activate(&self, first: LeaderImage) {
+        self.when_free(|held| held.leader_image.replace(Some(first))).await;
         self.has_activated.store(true, Ordering::Release);
     }
 
@@ -72,45 +72,49 @@ impl DraftLock {
         self.when_free(|_| ()).await;
     }
 
-    pub(super) fn check_active(&self, term: &Term) -> Result<(), EngineError> {
-        term.check()?;
+    pub(super) fn check_active(&self, tenure: &Tenure) -> Result<(), EngineError> {
+        tenure.check()?;
         if self.is_handing_over() {
-            return Err(QuorumError::HandingOver { epoch: term.epoch }.into());
+            return Err(QuorumError::HandingOver { epoch: tenure.epoch }.into());
         }
         if !self.has_activated.load(Ordering::Acquire) {
-            return Err(QuorumError::NotActive { epoch: term.epoch }.into());
+            return Err(QuorumError::NotActive { epoch: tenure.epoch }.into());
         }
         Ok(())
     }
 
-    /// Blocks this thread while another one has the draft.
+    /// Blocks this thread while another one has the leader's image.
     pub(super) fn run_blocking<T>(
         &self,
-        term: &Term,
-        step: impl FnOnce(&mut Draft) -> Result<T, EngineError>,
+        tenure: &Tenure,
+        step: impl FnOnce(&mut LeaderImage) -> Result<T, EngineError>,
     ) -> Result<T, EngineError> {
-        self.run_held(Held { draft: self.draft.lock(), _waiters: WakeOnDrop(&self.waiters) }, term, step)
+        self.run_held(
+            Held { leader_image: self.leader_image.lock(), _waiters: WakeOnDrop(&self.waiters) },
+            tenure,
+            step,
+        )
     }
 
     /// The future ends in the poll that runs `step`.
     pub(super) async fn run<T>(
         &self,
-        term: &Term,
-        step: impl FnOnce(&mut Draft) -> Result<T, EngineError>,
+        tenure: &Tenure,
+        step: impl FnOnce(&mut LeaderImage) -> Result<T, EngineError>,
     ) -> Result<T, EngineError> {
-        self.when_free(|held| self.run_held(held, term, step)).await
+        self.when_free(|held| self.run_held(held, tenure, step)).await
     }
 
     async fn when_free<T>(&self, step: impl FnOnce(Held<'_>) -> T) -> T {
         let mut step = Some(step);
         let attempt = |()| {
-            let draft = if self.waiters.has_waiters() {
-                self.draft.try_lock()
+            let leader_image = if self.waiters.has_waiters() {
+                self.leader_image.try_lock()
             } else {
-                self.draft.try_lock_for(SHORT_STEP)
+                self.leader_image.try_lock_for(SHORT_STEP)
             };
 
-            let held = Held { draft: draft?, _waiters: WakeOnDrop(&self.waiters) };
+            let held = Held { leader_image: leader_image?, _waiters: WakeOnDrop(&self.waiters) };
             step.take().map(|step| step(held))
         };
 
@@ -120,13 +124,13 @@ impl DraftLock {
     fn run_held<T>(
         &self,
         held: Held<'_>,
-        term: &Term,
-        step: impl FnOnce(&mut Draft) -> Result<T, EngineError>,
+        tenure: &Tenure,
+        step: impl FnOnce(&mut LeaderImage) -> Result<T, EngineError>,
     ) -> Result<T, EngineError> {
-        self.check_active(term)?;
+        self.check_active(tenure)?;
 
-        let mut draft = held.draft.try_borrow_mut().map_err(|_| QuorumError::InsideWrite)?;
-        step(draft.as_mut().expect("an active leadership has a draft"))
+        let mut leader_image = held.leader_image.try_borrow_mut().map_err(|_| QuorumError::InsideWrite)?;
+        step(leader_image.as_mut().expect("an active leadership has a draft"))
     }
 }
 

@@ -10,7 +10,7 @@ const LENGTHS_UNTIL_HALVED: u32 = 40;
 
 /// Each `now` is a time of the monotonic clock.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Period {
+pub(crate) struct AdaptiveTimeout {
     first: Duration,
     length: Duration,
     needed_at: Duration,
@@ -29,9 +29,9 @@ impl<T: PartialEq> Standstill<T> {
     }
 }
 
-impl Period {
-    pub(crate) fn new(first: Duration) -> Period {
-        Period { first, length: first, needed_at: Duration::ZERO }
+impl AdaptiveTimeout {
+    pub(crate) fn new(first: Duration) -> AdaptiveTimeout {
+        AdaptiveTimeout { first, length: first, needed_at: Duration::ZERO }
     }
 
     pub(crate) fn length(&mut self, now: Duration) -> Duration {
@@ -78,7 +78,7 @@ mod tests {
 
     #[test]
     fn it_doubles_at_each_end_up_to_its_limit() {
-        let mut period = Period::new(seconds(3));
+        let mut period = AdaptiveTimeout::new(seconds(3));
         let ends = (1..=200).filter(|waited| period.note_wait(seconds(*waited), seconds(*waited)));
 
         assert_eq!(Vec::from_iter(ends.take(7)), [3, 6, 12, 24, 48, 96, 192]);
@@ -87,7 +87,7 @@ mod tests {
 
     #[test]
     fn it_halves_with_time_unless_long_waits_need_it() {
-        let mut period = Period::new(seconds(3));
+        let mut period = AdaptiveTimeout::new(seconds(3));
         period.cover(seconds(12), seconds(0));
 
         assert!(!period.note_wait(seconds(5), seconds(40)) && !period.note_wait(seconds(1), seconds(80)));

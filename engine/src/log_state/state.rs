@@ -19,8 +19,8 @@
 //! offsets `0:0`. The marks of the remaining records do not change. If no marks are known, the line `marks` has no value. With
 //! more than 1,000 marks, the line is left out. A file without this line says nothing about the marks.
 
-use crate::contents::epochs::epoch_at;
-use crate::contents::marks::Marks;
+use crate::log_state::epochs::epoch_at;
+use crate::log_state::marks::Marks;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::outcome::open_report::{FIRST_LINE, StateFault};
 use kraftlog_codecs::crc::crc32c;

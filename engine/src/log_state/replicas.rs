@@ -1,7 +1,7 @@
 //! What a leader knows of the other logs, and the offset that a majority of the voters has. No I/O.
 
-use crate::contents::commit_times::CommitTimes;
-use crate::sync::budget::{Budget, Share};
+use crate::log_state::commit_times::CommitTimes;
+use crate::sync::semaphore::{Permit, Semaphore};
 use crate::values::config::ANSWER_BYTES_MAX;
 use crate::values::election::{ReplicaKey, majority_of, one_of_each_majority};
 use crate::values::ids::{Epoch, Offset, SnapshotId};
@@ -28,9 +28,9 @@ pub(crate) struct Replicas {
     fetches: u64,
     /// The voters are about to get directory ids; see [`Replicas::follow_upgrade`].
     is_upgrading: bool,
-    /// A large answer to an observer has a share of it. The leader cannot see when that answer has arrived. So the
-    /// share ends when that observer tells so, when it is silent, or when the budget is [full](Replicas::free_a_share).
-    pub(crate) observer_bytes: Arc<Budget>,
+    /// A large answer to an observer has a permit of it. The leader cannot see when that answer has arrived. So the
+    /// share ends when that observer tells so, when it is silent, or when the budget is [full](Replicas::free_a_permit).
+    pub(crate) observer_bytes: Arc<Semaphore>,
     /// They are here because they end with the leadership.
     pub(super) commit_times: CommitTimes,
 }
@@ -91,7 +91,7 @@ struct Progress {
     /// When it got the answer to its last fetch.
     answered_at: Option<Duration>,
     round_trip: Duration,
-    share: Option<Share>,
+    permit: Option<Permit>,
     is_unreachable: bool,
     /// The announcements in a row that have failed although it has fetched.
     unanswered: u32,
@@ -129,7 +129,7 @@ impl Report {
 
 impl Replicas {
     pub(crate) fn new(epoch: Epoch, leader: ReplicaKey) -> Replicas {
-        let observer_bytes = Arc::new(Budget::new(OBSERVER_BYTES_MAX));
+        let observer_bytes = Arc::new(Semaphore::new(OBSERVER_BYTES_MAX));
         Replicas {
             epoch,
             leader,
@@ -196,7 +196,7 @@ impl Replicas {
         let progress = self.fetched.entry(key).or_default();
         progress.caught_up = report.caught_up(progress.last).or(progress.caught_up);
         // A fetch for the same bytes may run beside their transfer.
-        progress.share.take_if(|_| {
+        progress.permit.take_if(|_| {
             (report.end, report.snapshot_part) != (progress.last.end, progress.last.snapshot_part)
         });
         (progress.last, progress.last_fetch) = (report, self.fetches);
@@ -230,7 +230,7 @@ impl Replicas {
             && let Some(progress) = self.progress_of(voters, replica)
         {
             (progress.heard, progress.has_fetched_since_check) = (Some(at), true);
-            progress.share.take_if(|_| has_answer);
+            progress.permit.take_if(|_| has_answer);
         }
     }
 
@@ -240,28 +240,28 @@ impl Replicas {
         voters: &[ReplicaKey],
         replica: ReplicaKey,
         bytes: usize,
-        mut share: Option<Share>,
+        mut permit: Option<Permit>,
         at: Duration,
     ) {
         let Some(progress) = self.progress_of(voters, replica) else { return };
-        share.iter_mut().for_each(|share| share.shrink_to(bytes));
-        (progress.answered_at, progress.share) = (Some(at), share.filter(|_| bytes > 0));
+        permit.iter_mut().for_each(|permit| permit.shrink_to(bytes));
+        (progress.answered_at, progress.permit) = (Some(at), permit.filter(|_| bytes > 0));
     }
 
     /// The share of an observer that asks for the same bytes again.
-    pub(crate) fn take_share(&mut self, replica: ReplicaKey) -> Option<Share> {
-        self.fetched.get_mut(&replica)?.share.take()
+    pub(crate) fn take_permit(&mut self, replica: ReplicaKey) -> Option<Permit> {
+        self.fetched.get_mut(&replica)?.permit.take()
     }
 
     /// Ends the oldest shares until one more answer fits. So observers on slow links keep no other one waiting. If the
     /// link of the leader is the slow one, the bytes in transit grow only by that answer.
-    pub(crate) fn free_a_share(&mut self) {
+    pub(crate) fn free_a_permit(&mut self) {
         let mut holders =
-            Vec::from_iter(self.fetched.values_mut().filter(|progress| progress.share.is_some()));
+            Vec::from_iter(self.fetched.values_mut().filter(|progress| progress.permit.is_some()));
         holders.sort_unstable_by_key(|progress| progress.answered_at);
 
         for progress in holders {
-            progress.share.take_if(|_| self.observer_bytes.used() + ANSWER_BYTES_MAX > OBSERVER_BYTES_MAX);
+            progress.permit.take_if(|_| self.observer_bytes.used() + ANSWER_BYTES_MAX > OBSERVER_BYTES_MAX);
         }
     }
 

@@ -1,11 +1,11 @@
 //! Waits for changes of the offsets of a log.
 
-use crate::contents::log::{Contents, Ends};
+use crate::log_state::log::{Ends, LogState};
 use crate::sync::observed::{Identity, Observed, View};
 use crate::values::ids::Offset;
 use std::sync::Arc;
 
-impl View for Contents {
+impl View for LogState {
     type Seen = Ends;
 
     fn view(&self) -> Ends {
@@ -13,14 +13,14 @@ impl View for Contents {
     }
 }
 
-impl Observed<Contents> {
+impl Observed<LogState> {
     /// As [`change`](Observed::change), if records are only appended, synced, or committed. A task that waits for a later commit sleeps on,
     /// unless the records bring a new epoch.
-    pub(crate) fn progress(&self, change: impl FnOnce(&mut Contents)) {
-        let is_other_epoch = self.change_quietly(|contents| {
-            let before = contents.durable_position().epoch;
-            change(contents);
-            contents.durable_position().epoch != before
+    pub(crate) fn progress(&self, change: impl FnOnce(&mut LogState)) {
+        let is_other_epoch = self.change_quietly(|log_state| {
+            let before = log_state.durable_position().epoch;
+            change(log_state);
+            log_state.durable_position().epoch != before
         });
         if is_other_epoch { self.wake_all() } else { self.wake_after_progress() }
     }
@@ -36,19 +36,19 @@ impl Observed<Contents> {
 /// The end of the log moves as soon as bytes can be read, and the durable end when they are on stable storage. So a leader can
 /// replicate while it syncs.
 pub struct Watch {
-    contents: Arc<Observed<Contents>>,
+    log_state: Arc<Observed<LogState>>,
     seen: Ends,
 }
 
 impl Watch {
-    pub(crate) fn new(contents: Arc<Observed<Contents>>) -> Watch {
-        let seen = contents.view();
-        Watch { contents, seen }
+    pub(crate) fn new(log_state: Arc<Observed<LogState>>) -> Watch {
+        let seen = log_state.view();
+        Watch { log_state, seen }
     }
 
     /// The offsets now.
     pub fn ends(&self) -> Ends {
-        self.contents.view()
+        self.log_state.view()
     }
 
     /// The offsets, as soon as they differ from those that this watch returned last (at first: from those when it
@@ -68,17 +68,17 @@ impl Watch {
     /// # Cancel safety
     /// Dropping the future changes nothing.
     pub async fn wait_for(&mut self, mut condition: impl FnMut(&Ends) -> bool) -> Option<Ends> {
-        let ends = self.contents.wait(|ends| condition(&ends).then_some(ends)).await?;
+        let ends = self.log_state.wait(|ends| condition(&ends).then_some(ends)).await?;
         self.seen = ends;
         Some(ends)
     }
 
     pub(crate) fn log(&self) -> Identity {
-        self.contents.identity()
+        self.log_state.identity()
     }
 
     /// Waits until the log ends at or after `end`. False if it is closed before.
     pub(crate) async fn reaches(&self, end: Offset) -> bool {
-        self.contents.wait(|ends| (ends.end >= end).then_some(())).await.is_some()
+        self.log_state.wait(|ends| (ends.end >= end).then_some(())).await.is_some()
     }
 }

@@ -1,7 +1,7 @@
-//! The contents of the log compared with a plain list of batches, after random operations.
+//! The state of the log compared with a plain list of batches, after random operations.
 
 use super::*;
-use crate::contents::checked::Reading;
+use crate::log_state::checked::Reading;
 use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};
 use proptest::prelude::*;
 
@@ -72,8 +72,8 @@ impl Plain {
     }
 
     /// What must not be truncated.
-    fn lowest_end(&self, contents: &Contents) -> i64 {
-        let snapshot = contents.snapshots().latest().map_or(0, |id| id.end_offset.0);
+    fn lowest_end(&self, log_state: &LogState) -> i64 {
+        let snapshot = log_state.snapshots().latest().map_or(0, |id| id.end_offset.0);
         self.high_watermark.max(self.committed).max(snapshot.min(self.end))
     }
 
@@ -90,7 +90,7 @@ impl Plain {
     }
 }
 
-fn empty() -> (Contents, Plain) {
+fn empty() -> (LogState, Plain) {
     let recovered = Recovered {
         marks: Marks::default(),
         start: Offset(0),
@@ -103,11 +103,11 @@ fn empty() -> (Contents, Plain) {
         snapshots: Catalog::default(),
     };
     let plain = Plain { segments: vec![0], ..Plain::default() };
-    (Contents::new(recovered, 1000, Arc::new(Fence::new())), plain)
+    (LogState::new(recovered, 1000, Arc::new(Fence::new())), plain)
 }
 
 /// Makes the same change in both. One that is not allowed now does nothing.
-fn apply(contents: &mut Contents, plain: &mut Plain, change: &Change) {
+fn apply(log_state: &mut LogState, plain: &mut Plain, change: &Change) {
     match *change {
         Change::Append { records, newer_epoch } => {
             plain.epoch += i32::from(newer_epoch);
@@ -119,34 +119,34 @@ fn apply(contents: &mut Contents, plain: &mut Plain, change: &Change) {
             builder.finish();
             let summary = BatchSummary::check(&Batch::check(&bytes).expect("valid"), 0, Reading::AsLeader);
             let (next, size) = (plain.end + i64::from(records), bytes.len() as u64);
-            contents.append(Bytes::from(bytes), &[summary.expect("valid")]);
+            log_state.append(Bytes::from(bytes), &[summary.expect("valid")]);
             plain.batches.push(PlainBatch { base: plain.end, next, epoch: plain.epoch, bytes: size });
             plain.end = next;
         }
         Change::Sync => {
-            contents.synced(Offset(plain.end));
+            log_state.synced(Offset(plain.end));
             plain.durable_end = plain.end;
         }
         Change::RaiseHighWatermark { by } => {
             let to = plain.high_watermark + i64::from(by);
-            contents.raise_high_watermark(Offset(to));
+            log_state.raise_high_watermark(Offset(to));
             plain.high_watermark = to.min(plain.end);
         }
         Change::Roll if plain.segments.last() != Some(&plain.end) => {
-            contents.roll();
+            log_state.roll();
             plain.segments.push(plain.end);
         }
         Change::Truncate { batches } => {
             let kept = plain.batches.len().saturating_sub(batches);
             let end = plain.batches.get(kept).map_or(plain.end, |batch| batch.base);
-            if end < plain.lowest_end(contents) || end < plain.start {
+            if end < plain.lowest_end(log_state) || end < plain.start {
                 return;
             }
             let segment = plain.segments.iter().copied().filter(|base| *base < end).max();
             let segment = segment.unwrap_or(plain.segments[0]);
             let last = plain.last_before(end);
             let segment_bytes = plain.bytes(segment, end);
-            contents.truncate(NewEnd { offset: Offset(end), segment_bytes, last });
+            log_state.truncate(NewEnd { offset: Offset(end), segment_bytes, last });
             plain.batches.retain(|batch| batch.next <= end);
             plain.segments.retain(|base| *base <= segment);
             plain.end = end;
@@ -156,7 +156,7 @@ fn apply(contents: &mut Contents, plain: &mut Plain, change: &Change) {
         Change::Snapshot => {
             let end = plain.high_watermark.min(plain.durable_end);
             if plain.batches.iter().any(|batch| batch.next == end) {
-                contents.add_snapshot(SnapshotId::new(end, plain.epoch), 100);
+                log_state.add_snapshot(SnapshotId::new(end, plain.epoch), 100);
             }
         }
         Change::RemoveBefore { batches } => {
@@ -165,7 +165,7 @@ fn apply(contents: &mut Contents, plain: &mut Plain, change: &Change) {
             {
                 return;
             }
-            let removed = contents.remove_before(Offset(start));
+            let removed = log_state.remove_before(Offset(start));
             let first = plain.segment_of(start);
             let expected: Vec<i64> = plain.segments.iter().copied().filter(|base| *base < first).collect();
             assert_eq!(removed.iter().map(|segment| segment.base.0).collect::<Vec<_>>(), expected);
@@ -177,8 +177,8 @@ fn apply(contents: &mut Contents, plain: &mut Plain, change: &Change) {
             let end = plain.end + i64::from(ahead);
             plain.epoch += 1;
             let id = SnapshotId::new(end, plain.epoch);
-            contents.add_snapshot(id, 100);
-            contents.replace_by(id, Some(1), None).expect("a known kraft.version");
+            log_state.add_snapshot(id, 100);
+            log_state.replace_by(id, Some(1), None).expect("a known kraft.version");
             let Plain { generation, epoch, committed, .. } = *plain;
             *plain = Plain {
                 segments: vec![end],
@@ -197,54 +197,54 @@ fn apply(contents: &mut Contents, plain: &mut Plain, change: &Change) {
     plain.committed = plain.committed.max(plain.high_watermark.min(plain.durable_end));
 }
 
-fn compare(contents: &mut Contents, plain: &Plain) {
-    contents.check();
-    let ends = contents.ends();
+fn compare(log_state: &mut LogState, plain: &Plain) {
+    log_state.check();
+    let ends = log_state.ends();
     let found = (ends.start.0, ends.end.0, ends.durable_end.0, ends.high_watermark.0, ends.generation);
     let Plain { start, end, durable_end, high_watermark, generation, .. } = *plain;
     assert_eq!(found, (start, end, durable_end, high_watermark, generation));
-    assert_eq!(contents.segments().map(|segment| segment.base.0).collect::<Vec<_>>(), plain.segments);
-    assert!(contents.place(Offset(start - 1)).is_none() && contents.place(Offset(end)).is_none());
+    assert_eq!(log_state.segments().map(|segment| segment.base.0).collect::<Vec<_>>(), plain.segments);
+    assert!(log_state.place(Offset(start - 1)).is_none() && log_state.place(Offset(end)).is_none());
     for batch in plain.batches.iter().filter(|batch| batch.base >= start) {
         for offset in batch.base..batch.next {
-            assert_eq!(contents.epochs().at(Offset(offset)), Some(Epoch(batch.epoch)), "epoch of {offset}");
-            let placed = contents.place(Offset(offset)).expect("it is in the log");
+            assert_eq!(log_state.epochs().at(Offset(offset)), Some(Epoch(batch.epoch)), "epoch of {offset}");
+            let placed = log_state.place(Offset(offset)).expect("it is in the log");
             let segment = plain.segment_of(offset);
             let next = plain.segments.iter().copied().find(|base| *base > segment).unwrap_or(end);
             assert_eq!((placed.base.0, placed.end.0), (segment, next));
             assert_eq!(placed.bytes, plain.bytes(segment, next));
             assert!(placed.floor.position <= plain.bytes(segment, batch.base));
         }
-        if let Some(recent) = contents.recent_mut().read(Offset(batch.base), Offset(end), 1) {
+        if let Some(recent) = log_state.recent_mut().read(Offset(batch.base), Offset(end), 1) {
             assert_eq!((recent[0].start.0, recent[0].next.0), (batch.base, batch.next));
         }
     }
-    let last = contents.state(false, 0).last.map(|last| LastBatch { crc: 0, ..last });
+    let last = log_state.state(false, 0).last.map(|last| LastBatch { crc: 0, ..last });
     assert_eq!(last, plain.last_before(end));
 }
 
 proptest! {
     #[test]
     fn the_contents_agree_with_a_plain_list_of_batches(changes in prop::collection::vec(change(), 1..60)) {
-        let (mut contents, mut plain) = empty();
+        let (mut log_state, mut plain) = empty();
         for change in &changes {
-            apply(&mut contents, &mut plain, change);
-            compare(&mut contents, &plain);
+            apply(&mut log_state, &mut plain, change);
+            compare(&mut log_state, &plain);
         }
     }
 }
 
 #[test]
 fn a_truncation_followed_by_an_append_is_not_the_log_of_before() {
-    let (mut contents, mut plain) = empty();
+    let (mut log_state, mut plain) = empty();
     let append = Change::Append { records: 2, newer_epoch: true };
     for change in [append.clone(), append.clone()] {
-        apply(&mut contents, &mut plain, &change);
+        apply(&mut log_state, &mut plain, &change);
     }
-    let before = contents.ends();
-    apply(&mut contents, &mut plain, &Change::Truncate { batches: 1 });
-    apply(&mut contents, &mut plain, &append);
-    let after = contents.ends();
+    let before = log_state.ends();
+    apply(&mut log_state, &mut plain, &Change::Truncate { batches: 1 });
+    apply(&mut log_state, &mut plain, &append);
+    let after = log_state.ends();
     assert_eq!((before.start, before.end), (after.start, after.end));
     assert_ne!(before, after);
 }

@@ -1,6 +1,6 @@
 //! How long the groups of one leadership wait for their commit. Each group is one sample: its oldest append.
 //!
-//! Both calls run in steps that have the lock of the contents anyway, and neither allocates.
+//! Both calls run in steps that have the lock of the log's state anyway, and neither allocates.
 
 use crate::metrics::latency::Latencies;
 use crate::metrics::recent::RecentLatencies;

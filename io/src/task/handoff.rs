@@ -1,11 +1,11 @@
 //! Where a lane waits between two polls of its task. The helper can take it from there, so a runtime that does not run holds nothing up.
 //!
-//! The helper looks once in a second, and wakes the task. A runtime that runs then polls it. Looks are counted, and not the time, so that a
+//! The helper checks once in a second, and wakes the task. A runtime that runs then polls it. Looks are counted, and not the time, so that a
 //! process which was stopped for a while loses nothing.
 
 use crate::disk::BoxFuture;
 use crate::executor::wake_guarded;
-use crate::place::Offer;
+use crate::runs_on::Offer;
 use crate::sync::Mutex;
 use crate::timer::{SECOND, STUCK_AFTER_SECONDS};
 use crate::uring::Ring;
@@ -16,11 +16,11 @@ use std::time::Duration;
 
 pub(super) type Lane = BoxFuture<'static, ()>;
 
-pub(super) const LOOK_PERIOD: Duration = SECOND;
-/// After this many looks without a poll, the runtime counts as not running.
-pub(super) const LOOKS_UNTIL_TAKEOVER: u32 = 3;
+pub(super) const CHECK_PERIOD: Duration = SECOND;
+/// After this many checks without a poll, the runtime counts as not running.
+pub(super) const CHECKS_UNTIL_TAKEOVER: u32 = 3;
 /// The same for a lane with calls in the ring.
-const LOOKS_UNTIL_GIVE_UP: u32 = STUCK_AFTER_SECONDS;
+const CHECKS_UNTIL_GIVE_UP: u32 = STUCK_AFTER_SECONDS;
 
 /// A lane that belongs to its task.
 pub(super) struct Visit {
@@ -30,21 +30,20 @@ pub(super) struct Visit {
     pub(super) waits_for: Option<Arc<Ring>>,
 }
 
-#[doc(alias("handoff slot"))]
-pub(super) struct Seat(Mutex<State>);
+pub(super) struct Handoff(Mutex<State>);
 
 #[derive(Default)]
 struct State {
     /// `None` while the lane is on the helper, or is being polled.
     visit: Option<Visit>,
     task: Option<Waker>,
-    looks_since_poll: u32,
+    checks_since_poll: u32,
     is_closed: bool,
 }
 
-impl Seat {
-    pub(super) fn new() -> Arc<Seat> {
-        Arc::new(Seat(Mutex::new(State::default())))
+impl Handoff {
+    pub(super) fn new() -> Arc<Handoff> {
+        Arc::new(Handoff(Mutex::new(State::default())))
     }
 
     /// `running` is the offer of the task while its runtime runs.
@@ -52,7 +51,7 @@ impl Seat {
         let state = self.0.lock();
         if state.is_closed {
             Offer::Nothing
-        } else if state.looks_since_poll >= LOOKS_UNTIL_TAKEOVER {
+        } else if state.checks_since_poll >= CHECKS_UNTIL_TAKEOVER {
             Offer::RestingTask
         } else {
             running
@@ -74,11 +73,11 @@ impl Seat {
     /// waits much longer, and the lane never returns to its task.
     pub(super) fn take_if_not_polled(&self) -> Option<Lane> {
         let mut state = self.0.lock();
-        state.looks_since_poll = state.looks_since_poll.saturating_add(1);
+        state.checks_since_poll = state.checks_since_poll.saturating_add(1);
 
-        let looks = state.looks_since_poll;
+        let checks = state.checks_since_poll;
         let taken = state.visit.take_if(|visit| {
-            looks >= if visit.waits_for.is_some() { LOOKS_UNTIL_GIVE_UP } else { LOOKS_UNTIL_TAKEOVER }
+            checks >= if visit.waits_for.is_some() { CHECKS_UNTIL_GIVE_UP } else { CHECKS_UNTIL_TAKEOVER }
         });
         state.is_closed |= taken.as_ref().is_some_and(|visit| visit.waits_for.is_some());
         unlock_and_wake_task(state);
@@ -88,14 +87,14 @@ impl Seat {
         Some(lane)
     }
 
-    /// For the task, at each poll. `None` if the seat is closed.
+    /// For the task, at each poll. `None` if the handoff is closed.
     pub(super) fn poll_take(&self, context: &mut Context<'_>) -> Poll<Option<Visit>> {
         let mut state = self.0.lock();
         if state.is_closed {
             return Poll::Ready(None);
         }
 
-        state.looks_since_poll = 0;
+        state.checks_since_poll = 0;
         if !state.task.as_ref().is_some_and(|task| task.will_wake(context.waker())) {
             state.task = Some(context.waker().clone());
         }
@@ -139,22 +138,22 @@ mod tests {
 
     #[test]
     fn an_idle_lane_stays_with_a_task_that_is_polled_whenever_it_is_woken() {
-        let (seat, woken) = (Seat::new(), Arc::new(Woken(AtomicBool::new(true))));
+        let (handoff, woken) = (Handoff::new(), Arc::new(Woken(AtomicBool::new(true))));
         let waker = Waker::from(Arc::clone(&woken));
-        assert!(seat.hand_over(Box::pin(std::future::pending())).is_ok());
+        assert!(handoff.hand_over(Box::pin(std::future::pending())).is_ok());
 
-        for _ in 0..2 * LOOKS_UNTIL_TAKEOVER {
+        for _ in 0..2 * CHECKS_UNTIL_TAKEOVER {
             assert!(woken.0.swap(false, Ordering::SeqCst));
-            let Poll::Ready(Some(visit)) = seat.poll_take(&mut Context::from_waker(&waker)) else {
+            let Poll::Ready(Some(visit)) = handoff.poll_take(&mut Context::from_waker(&waker)) else {
                 panic!("no lane")
             };
-            seat.put_back(visit);
-            assert!(seat.take_if_not_polled().is_none());
-            assert_eq!(seat.current_offer(Offer::Task), Offer::Task);
+            handoff.put_back(visit);
+            assert!(handoff.take_if_not_polled().is_none());
+            assert_eq!(handoff.current_offer(Offer::Task), Offer::Task);
         }
 
-        assert!(seat.take_if_not_polled().is_none());
-        assert!(seat.take_if_not_polled().is_some());
-        assert_eq!(seat.current_offer(Offer::Task), Offer::RestingTask);
+        assert!(handoff.take_if_not_polled().is_none());
+        assert!(handoff.take_if_not_polled().is_some());
+        assert_eq!(handoff.current_offer(Offer::Task), Offer::RestingTask);
     }
 }

@@ -1,6 +1,6 @@
 //! What the log is: offsets, segments, epochs, voters, snapshots, recent batches, and the rules for a vote. No I/O.
 //!
-//! Any thread runs this code. `log` has the one value, `Contents`, whose `check` asserts its invariants. `observed` has its lock; no
+//! Any thread runs this code. `log` has the one value, `LogState`, whose `check` asserts its invariants. An `Observed` has its lock; no
 //! queue is locked while that is held.
 
 pub(crate) mod backlog;

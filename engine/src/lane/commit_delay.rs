@@ -88,8 +88,7 @@ impl Wait {
 
 /// What recent syncs took, and what recent waits brought.
 #[derive(Debug, Default)]
-#[doc(alias("commit delay"))]
-pub(crate) struct Patience {
+pub(crate) struct CommitDelay {
     sync: Duration,
     account: i32,
     /// In the last wait that was a loss, the lane got its processor back late.
@@ -97,7 +96,7 @@ pub(crate) struct Patience {
     sleep_account: i32,
 }
 
-impl Patience {
+impl CommitDelay {
     /// A group was written and synced in this time.
     pub(crate) fn synced(&mut self, took: Duration) {
         // One stalled sync must not allow long waits.
@@ -135,7 +134,7 @@ impl Patience {
         }
     }
 
-    /// How long the lane may sleep for these clients, if it may not [yield](Patience::may_yield) for them.
+    /// How long the lane may sleep for these clients, if it may not [yield](CommitDelay::may_yield) for them.
     pub(crate) fn sleep_max(&self, expected: usize, since_answers: Duration) -> Option<Duration> {
         let pays = self.is_machine_busy && self.sleep_account >= 0 && expected > 1;
         (pays && since_answers < self.gap_max()).then(|| self.sync.min(WAIT_MAX))
@@ -174,19 +173,19 @@ mod tests {
         Duration::from_micros(count)
     }
 
-    fn with_sync(sync_us: u64) -> Patience {
-        let mut patience = Patience::default();
-        patience.synced(micros(sync_us));
-        patience
+    fn with_sync(sync_us: u64) -> CommitDelay {
+        let mut commit_delay = CommitDelay::default();
+        commit_delay.synced(micros(sync_us));
+        commit_delay
     }
 
     /// One wait for clients that come one after the other. Returns its time.
-    fn wait_for(patience: &mut Patience, clients: usize, apart_us: u128, look: Duration) -> Duration {
+    fn wait_for(commit_delay: &mut CommitDelay, clients: usize, apart_us: u128, look: Duration) -> Duration {
         let mut wait = Wait::new(clients, 0);
-        while patience.may_continue(&wait) {
+        while commit_delay.may_continue(&wait) {
             wait.advance(look, clients.min(((wait.time + look).as_micros() / apart_us) as usize));
         }
-        patience.waited(&wait);
+        commit_delay.waited(&wait);
         wait.time
     }
 
@@ -200,9 +199,9 @@ mod tests {
 
     #[test]
     fn a_single_client_is_worth_only_the_time_of_a_wake_up() {
-        let mut patience = with_sync(10_000);
-        assert_eq!(wait_for(&mut patience, 1, 90, micros(1)), micros(35));
-        assert!(!patience.may_yield(Duration::ZERO));
+        let mut commit_delay = with_sync(10_000);
+        assert_eq!(wait_for(&mut commit_delay, 1, 90, micros(1)), micros(35));
+        assert!(!commit_delay.may_yield(Duration::ZERO));
     }
 
     #[test]
@@ -221,9 +220,9 @@ mod tests {
 
     #[test]
     fn one_stalled_sync_hardly_changes_the_limits() {
-        let mut patience = with_sync(120);
-        patience.synced(Duration::from_secs(5));
-        assert_eq!(patience.gap_max(), micros(45));
+        let mut commit_delay = with_sync(120);
+        commit_delay.synced(Duration::from_secs(5));
+        assert_eq!(commit_delay.gap_max(), micros(45));
     }
 
     #[test]
@@ -234,33 +233,33 @@ mod tests {
 
     #[test]
     fn the_waits_end_if_the_processor_comes_back_late_three_times() {
-        let mut patience = with_sync(120);
+        let mut commit_delay = with_sync(120);
         for _ in 0..10_000 {
-            wait_for(&mut patience, 8, 5, micros(1));
+            wait_for(&mut commit_delay, 8, 5, micros(1));
         }
 
         for _ in 0..3 {
-            assert!(patience.may_yield(Duration::ZERO));
-            wait_for(&mut patience, 8, 5, micros(3000));
+            assert!(commit_delay.may_yield(Duration::ZERO));
+            wait_for(&mut commit_delay, 8, 5, micros(3000));
         }
-        assert!(!patience.may_yield(Duration::ZERO));
+        assert!(!commit_delay.may_yield(Duration::ZERO));
     }
 
     #[test]
     fn the_lane_sleeps_only_on_a_busy_machine_and_only_while_its_clients_come() {
-        let mut patience = with_sync(120);
-        wait_for(&mut patience, 8, u128::MAX, micros(1));
-        assert_eq!(patience.sleep_max(8, Duration::ZERO), None);
+        let mut commit_delay = with_sync(120);
+        wait_for(&mut commit_delay, 8, u128::MAX, micros(1));
+        assert_eq!(commit_delay.sleep_max(8, Duration::ZERO), None);
 
-        wait_for(&mut patience, 8, 5, micros(3000));
-        assert_eq!(patience.sleep_max(1, Duration::ZERO), None);
+        wait_for(&mut commit_delay, 8, 5, micros(3000));
+        assert_eq!(commit_delay.sleep_max(1, Duration::ZERO), None);
         for present in [8, 0, 3] {
-            assert_eq!(patience.sleep_max(8, Duration::ZERO), Some(micros(120)));
-            patience.slept(&Wait::new(8, present));
+            assert_eq!(commit_delay.sleep_max(8, Duration::ZERO), Some(micros(120)));
+            commit_delay.slept(&Wait::new(8, present));
         }
-        assert_eq!(patience.sleep_max(8, Duration::ZERO), None);
+        assert_eq!(commit_delay.sleep_max(8, Duration::ZERO), None);
 
-        (0..UNITS_PER_SYNC).for_each(|_| patience.synced(micros(120)));
-        assert!(patience.sleep_max(8, Duration::ZERO).is_some());
+        (0..UNITS_PER_SYNC).for_each(|_| commit_delay.synced(micros(120)));
+        assert!(commit_delay.sleep_max(8, Duration::ZERO).is_some());
     }
 }

@@ -1,8 +1,8 @@
 //! Reads as much of the log as open must, and decides where it starts and ends. Writes nothing.
 
-use crate::contents::catalog::checkpoint_path;
-use crate::contents::state::State;
 use crate::files::snapshot::inspect::{inspect_all, verify};
+use crate::log_state::catalog::checkpoint_path;
+use crate::log_state::state::State;
 use crate::recover::decide::choose_snapshot::SnapshotPlan;
 use crate::recover::decide::log_scan::{ExplainedGaps, LogScan, TruncateAt};
 use crate::recover::decide::lost_end::Sign;
@@ -22,7 +22,7 @@ use kraftlog_io::{Disk, IoError, OpenHow};
 use std::path::Path;
 
 /// Where the log starts and ends, and which segments and snapshots stay.
-pub(crate) struct Survey {
+pub(crate) struct ScanResult {
     /// The segments that stay, oldest first.
     pub(crate) segments: Vec<KnownSegment>,
     /// Segments below a gap that an unfinished delete left, and empty ones that a failed roll left.
@@ -39,7 +39,7 @@ pub(crate) struct Survey {
     pub(crate) rewrite_from: Option<(usize, u64)>,
 }
 
-impl Survey {
+impl ScanResult {
     pub(crate) fn extent(&self) -> LogExtent {
         self.gathered.extent(self.segments.first().map(|first| first.base))
     }
@@ -53,12 +53,12 @@ impl Survey {
 
 /// Reads the directory and decides.
 #[inline(never)]
-pub(crate) fn survey<'a>(
+pub(crate) fn scan_result<'a>(
     disk: &'a dyn Disk,
     part_dir: &'a Path,
     config: &'a LogConfig,
     found: &'a FoundDir,
-) -> BoxFuture<'a, Result<Survey, OpenError>> {
+) -> BoxFuture<'a, Result<ScanResult, OpenError>> {
     Box::pin(async move {
         let inspected = inspect_all(disk, part_dir, &found.catalog).await?;
         let resumed = resume_if_possible(disk, part_dir, config, found, &inspected).await?;
@@ -96,7 +96,7 @@ pub(crate) fn survey<'a>(
             (true, true) => Scanned::Tail,
         };
         let after_truncation = truncate_at.as_ref().map(|at| scan.segments.split_off(at.segment + 1));
-        Ok(Survey {
+        Ok(ScanResult {
             segments: scan.known,
             deleted: scan.deleted,
             truncate_at,

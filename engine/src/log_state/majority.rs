@@ -3,13 +3,13 @@
 //! A fetch and the leader's own sync each raise it in the same step, with the voters that the log has at that moment. So a voter set counts
 //! from its append on, as in Kafka, and no task has to watch the disk.
 
-use crate::contents::commit_times::CommitTimes;
-use crate::contents::log::Contents;
-use crate::contents::replicas::Replicas;
+use crate::log_state::commit_times::CommitTimes;
+use crate::log_state::log::LogState;
+use crate::log_state::replicas::Replicas;
 use crate::values::election::{ReplicaKey, distinct_voters};
 use crate::values::ids::{Epoch, Offset};
 
-impl Contents {
+impl LogState {
     /// To be called before the epoch begins.
     pub(crate) fn start_counting(&mut self, replicas: Replicas) {
         self.replicas = Some(replicas);

@@ -1,7 +1,7 @@
-//! Limits the bytes that wait for the disk. Callers take a share before they queue; the lane gives it back.
+//! Limits the bytes that wait for the disk. Callers take a permit before they queue; the lane gives it back.
 //!
 //! Waiting callers are served in the order of their calls. A request above the limit is granted when nothing else is taken,
-//! so that it does not wait for ever. After the close, each request gets an empty share at once: a closed queue refuses its append.
+//! so that it does not wait for ever. After the close, each request gets an empty permit at once: a closed queue refuses its append.
 
 use crate::sync::Mutex;
 use std::collections::VecDeque;
@@ -11,7 +11,7 @@ use std::task::{Context, Poll, Waker};
 
 /// A bounded number of bytes.
 #[derive(Debug)]
-pub(crate) struct Budget {
+pub(crate) struct Semaphore {
     limit: usize,
     state: Mutex<State>,
 }
@@ -34,15 +34,14 @@ struct Waiting {
 
 /// Bytes taken from a budget. Dropping it gives them back.
 #[derive(Debug)]
-#[doc(alias("semaphore permit"))]
-pub(crate) struct Share {
-    budget: Arc<Budget>,
+pub(crate) struct Permit {
+    budget: Arc<Semaphore>,
     bytes: usize,
 }
 
-impl Budget {
-    pub(crate) fn new(limit: usize) -> Budget {
-        Budget { limit, state: Mutex::new(State::default()) }
+impl Semaphore {
+    pub(crate) fn new(limit: usize) -> Semaphore {
+        Semaphore { limit, state: Mutex::new(State::default()) }
     }
 
     pub(crate) fn limit(&self) -> usize {
@@ -69,38 +68,38 @@ impl Budget {
     }
 
     /// Takes `bytes` if they are free and no other caller waits.
-    pub(crate) fn try_take(self: &Arc<Budget>, bytes: usize) -> Option<Share> {
+    pub(crate) fn try_take(self: &Arc<Semaphore>, bytes: usize) -> Option<Permit> {
         self.take_if(bytes, |state| self.fits(state, bytes))
     }
 
-    /// Takes `bytes` if anything is free and no other caller waits. So one share may exceed the limit.
-    pub(crate) fn try_take_beyond(self: &Arc<Budget>, bytes: usize) -> Option<Share> {
+    /// Takes `bytes` if anything is free and no other caller waits. So one permit may exceed the limit.
+    pub(crate) fn try_take_beyond(self: &Arc<Semaphore>, bytes: usize) -> Option<Permit> {
         self.take_if(bytes, |state| state.used < self.limit)
     }
 
     /// For a caller that has its own limit.
-    pub(crate) fn take_anyway(self: &Arc<Budget>, bytes: usize) -> Share {
+    pub(crate) fn take_anyway(self: &Arc<Semaphore>, bytes: usize) -> Permit {
         self.state.lock().used += bytes;
-        Share { budget: Arc::clone(self), bytes }
+        Permit { budget: Arc::clone(self), bytes }
     }
 
-    fn take_if(self: &Arc<Budget>, bytes: usize, fits: impl FnOnce(&State) -> bool) -> Option<Share> {
+    fn take_if(self: &Arc<Semaphore>, bytes: usize, fits: impl FnOnce(&State) -> bool) -> Option<Permit> {
         let mut state = self.state.lock();
         if state.is_closed {
-            return Some(Share { budget: Arc::clone(self), bytes: 0 });
+            return Some(Permit { budget: Arc::clone(self), bytes: 0 });
         }
         if !state.waiting.is_empty() || !fits(&state) {
             return None;
         }
         state.used += bytes;
-        Some(Share { budget: Arc::clone(self), bytes })
+        Some(Permit { budget: Arc::clone(self), bytes })
     }
 
     /// Waits for `bytes`.
     ///
     /// # Cancel safety
     /// Dropping the future takes nothing.
-    pub(crate) async fn take(self: &Arc<Budget>, bytes: usize) -> Share {
+    pub(crate) async fn take(self: &Arc<Semaphore>, bytes: usize) -> Permit {
         Turn { budget: self, id: None }.take(bytes).await
     }
 
@@ -111,15 +110,15 @@ impl Budget {
     /// Dropping the future takes nothing.
     #[inline]
     pub(crate) async fn build_and_take<T: AsRef<[u8]>, E>(
-        self: &Arc<Budget>,
+        self: &Arc<Semaphore>,
         build: impl FnOnce() -> Result<T, E>,
-    ) -> Result<(T, Share), E> {
+    ) -> Result<(T, Permit), E> {
         let mut turn = Turn { budget: self, id: None };
         poll_fn(|context| turn.poll(None, context)).await;
 
         let built = build()?;
-        let share = turn.take(built.as_ref().len()).await;
-        Ok((built, share))
+        let permit = turn.take(built.as_ref().len()).await;
+        Ok((built, permit))
     }
 
     fn give_back(&self, bytes: usize) {
@@ -140,16 +139,16 @@ impl Budget {
 
 /// The place of a caller in the line. Its drop wakes the next one.
 struct Turn<'a> {
-    budget: &'a Arc<Budget>,
+    budget: &'a Arc<Semaphore>,
     /// `None` if it has not waited.
     id: Option<u64>,
 }
 
 impl Turn<'_> {
     #[inline]
-    fn take(mut self, bytes: usize) -> impl Future<Output = Share> {
+    fn take(mut self, bytes: usize) -> impl Future<Output = Permit> {
         poll_fn(move |context| {
-            self.poll(Some(bytes), context).map(|bytes| Share { budget: Arc::clone(self.budget), bytes })
+            self.poll(Some(bytes), context).map(|bytes| Permit { budget: Arc::clone(self.budget), bytes })
         })
     }
 
@@ -198,21 +197,21 @@ impl State {
     }
 }
 
-impl Share {
-    /// Moves up to `bytes` into a share of their own.
-    pub(crate) fn split(&mut self, bytes: usize) -> Share {
+impl Permit {
+    /// Moves up to `bytes` into a permit of their own.
+    pub(crate) fn split(&mut self, bytes: usize) -> Permit {
         let bytes = bytes.min(self.bytes);
         self.bytes -= bytes;
-        Share { budget: Arc::clone(&self.budget), bytes }
+        Permit { budget: Arc::clone(&self.budget), bytes }
     }
 
-    /// Moves all bytes into a share of their own.
-    pub(crate) fn take(&mut self) -> Share {
+    /// Moves all bytes into a permit of their own.
+    pub(crate) fn take(&mut self) -> Permit {
         self.split(self.bytes)
     }
 
-    /// Takes over the bytes of another share of this budget.
-    pub(crate) fn absorb(&mut self, other: &mut Share) {
+    /// Takes over the bytes of another permit of this budget.
+    pub(crate) fn absorb(&mut self, other: &mut Permit) {
         self.bytes += std::mem::take(&mut other.bytes);
     }
 
@@ -225,7 +224,7 @@ impl Share {
     }
 }
 
-impl Drop for Share {
+impl Drop for Permit {
     fn drop(&mut self) {
         if self.bytes > 0 {
             self.budget.give_back(self.bytes);
@@ -239,7 +238,7 @@ mod tests {
 
     #[test]
     fn a_request_that_does_not_fit_waits_until_bytes_are_given_back() {
-        let budget = Arc::new(Budget::new(100));
+        let budget = Arc::new(Semaphore::new(100));
         let first = budget.try_take(80).expect("fits");
         assert!(budget.try_take(30).is_none());
         drop(first);

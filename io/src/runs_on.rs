@@ -10,8 +10,7 @@ use std::task::{Context, Poll};
 
 /// One of the two places of a lane that has a task.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[doc(alias("execution context"))]
-pub(crate) enum Place {
+pub(crate) enum RunsOn {
     /// On the caller's executor. Nothing may block here.
     Task,
     /// On the lane's own thread, which makes plain calls.
@@ -31,7 +30,7 @@ pub(crate) enum Offer {
 
 #[derive(Clone, Copy)]
 struct Polled {
-    place: Place,
+    place: RunsOn,
     offer: Offer,
     /// Identifies the waker of the whole lane.
     waker: *const (),
@@ -50,13 +49,13 @@ thread_local! {
 
 /// `None` unless the caller is a lane that has two places.
 #[inline]
-pub(crate) fn current() -> Option<Place> {
+pub(crate) fn current() -> Option<RunsOn> {
     POLLED.get().map(|polled| polled.place)
 }
 
 /// Polls a lane. Also returns true if it must be polled at its other place next.
 pub(crate) fn poll_at(
-    place: Place,
+    place: RunsOn,
     offer: Offer,
     lane: Pin<&mut dyn Future<Output = ()>>,
     context: &mut Context<'_>,
@@ -102,7 +101,7 @@ fn move_to_task_if(is_enough: impl Fn(Offer) -> bool) -> impl Future<Output = ()
             context.waker().wake_by_ref();
             Poll::Pending
         }
-        Some(polled) if is_enough(polled.offer) != (polled.place == Place::Task) => {
+        Some(polled) if is_enough(polled.offer) != (polled.place == RunsOn::Task) => {
             POLLED.set(Some(Polled { wants_to_move: true, ..polled }));
             // In a set of futures, only those that were woken are polled again. The task itself must not be woken: it would go to
             // the end of its executor's queue, where the return of the lane cannot advance it.
@@ -120,7 +119,7 @@ fn move_to_task_if(is_enough: impl Fn(Offer) -> bool) -> impl Future<Output = ()
 pub fn yield_task() -> impl Future<Output = ()> {
     let mut has_yielded = false;
     poll_fn(move |context| {
-        if current() != Some(Place::Task) || std::mem::replace(&mut has_yielded, true) {
+        if current() != Some(RunsOn::Task) || std::mem::replace(&mut has_yielded, true) {
             return Poll::Ready(());
         }
         context.waker().wake_by_ref();
@@ -175,7 +174,7 @@ mod tests {
             }
         });
         let mut poll =
-            |offer| poll_at(Place::Helper, offer, lane.as_mut(), &mut Context::from_waker(Waker::noop()));
+            |offer| poll_at(RunsOn::Helper, offer, lane.as_mut(), &mut Context::from_waker(Waker::noop()));
 
         for step in 1..=3 {
             assert_eq!((poll(Offer::RestingTask), steps.get()), ((Poll::Pending, false), step));

@@ -6,12 +6,12 @@
 use super::controller_rules;
 use super::encoded::Encoded;
 use super::owners::Owners;
-use super::term::Term;
+use super::tenure::Tenure;
 use crate::bootstrap::ReplayedState;
 use crate::bootstrap::upgrade::metadata_version_upgrade;
-use crate::contents::backlog::Backlog;
-use crate::contents::log::Ends;
-use crate::contents::marks::Mark;
+use crate::log_state::backlog::Backlog;
+use crate::log_state::log::Ends;
+use crate::log_state::marks::Mark;
 use crate::quorum::error::QuorumError;
 use crate::values::engine_error::EngineError;
 use crate::values::error::ErrorKind;
@@ -27,7 +27,7 @@ trait Rules: Fn(&Image, &Owners, &MetadataRecord<'_>) -> Result<(), String> {}
 impl<F: Fn(&Image, &Owners, &MetadataRecord<'_>) -> Result<(), String>> Rules for F {}
 
 /// No transaction is open between two calls.
-pub(super) struct Draft {
+pub(super) struct LeaderImage {
     editor: Editor,
     owners: Owners,
     /// The rules for the cluster id, which an image does not have.
@@ -45,13 +45,13 @@ pub(super) struct Room {
     durable: Offset,
 }
 
-impl Draft {
-    pub(super) fn new(image: Image, replayed: ReplayedState) -> Result<Draft, EngineError> {
+impl LeaderImage {
+    pub(super) fn new(image: Image, replayed: ReplayedState) -> Result<LeaderImage, EngineError> {
         if let Some(incomplete) = image.incomplete() {
             let reason = format!("{incomplete}. This node cannot lead with that log");
             return Err(QuorumError::NotUnderstood { index: None, reason }.into());
         }
-        Ok(Draft {
+        Ok(LeaderImage {
             owners: Owners::of(&image),
             editor: Editor::new(image),
             replayed,
@@ -68,71 +68,77 @@ impl Draft {
         self.replayed.metadata_version().expect("the activation has committed a metadata.version")
     }
 
-    /// Queues the records, and returns their end. After an error, none of them takes effect, but the term may be over.
+    /// Queues the records, and returns their end. After an error, none of them takes effect, but the tenure may be over.
     /// The next leader then aborts a transaction that has begun.
-    pub(super) fn append(&mut self, term: &Term, mut records: Encoded) -> Result<Offset, EngineError> {
+    pub(super) fn append(&mut self, tenure: &Tenure, mut records: Encoded) -> Result<Offset, EngineError> {
         // Another append can change the version while the caller encodes.
         if records.version() != self.version() {
             records = Encoded::reencode(self.version(), records.values())?;
         }
-        self.queue(term, &records, controller_rules::check)
+        self.queue(tenure, &records, controller_rules::check)
     }
 
-    pub(super) fn append_no_op(&mut self, term: &Term) -> Result<Offset, EngineError> {
-        self.append(term, Encoded::new(self.version(), [NoOpRecord::default()])?)
+    pub(super) fn append_no_op(&mut self, tenure: &Tenure) -> Result<Offset, EngineError> {
+        self.append(tenure, Encoded::new(self.version(), [NoOpRecord::default()])?)
     }
 
-    /// As [`append`](Draft::append), for a metadata.version that the rules of a Kafka controller refuse.
+    /// As [`append`](LeaderImage::append), for a metadata.version that the rules of a Kafka controller refuse.
     pub(super) fn upgrade_metadata_version(
         &mut self,
-        term: &Term,
+        tenure: &Tenure,
         to: MetadataVersion,
         cluster_id: &str,
     ) -> Result<Offset, EngineError> {
         let values = metadata_version_upgrade(&self.replayed, to, Some(cluster_id))?;
         let records = Encoded::reencode(self.version(), values.iter().map(Vec::as_slice))?;
-        self.queue(term, &records, |_: &Image, _: &Owners, _: &MetadataRecord<'_>| Ok(()))
+        self.queue(tenure, &records, |_: &Image, _: &Owners, _: &MetadataRecord<'_>| Ok(()))
     }
 
-    fn queue(&mut self, term: &Term, records: &Encoded, rules: impl Rules) -> Result<Offset, EngineError> {
+    fn queue(
+        &mut self,
+        tenure: &Tenure,
+        records: &Encoded,
+        rules: impl Rules,
+    ) -> Result<Offset, EngineError> {
         let replayed = self.replayed_after(records)?;
-        if self.commit_for_room(term) > term.log.high_watermark() {
-            return Err(QuorumError::NoRoom { limit: term.log.options().uncommitted_records_max }.into());
+        if self.commit_for_room(tenure) > tenure.log.high_watermark() {
+            return Err(QuorumError::NoRoom { limit: tenure.log.options().uncommitted_records_max }.into());
         }
 
-        let now_ms = term.log.now_ms();
-        let packed = records.pack(term, now_ms).or_else(|error| {
+        let now_ms = tenure.log.now_ms();
+        let packed = records.pack(tenure, now_ms).or_else(|error| {
             // The rules explain a record better than the log does.
             let mut copy = Editor::new(self.image().clone());
             self.apply(Some(&mut copy), records, &rules).and(Err(error))
         })?;
         let bytes = packed.bytes();
-        let share = term.log.take_share_unless_full(bytes, || self.room(term).exists(term.log.ends()))?;
+        let permit =
+            tenure.log.take_permit_unless_full(bytes, || self.room(tenure).exists(tenure.log.ends()))?;
 
-        // This is the last step that can refuse. The image changes here, so a later failure ends the term.
+        // This is the last step that can refuse. The image changes here, so a later failure ends the tenure.
         self.apply(None, records, &rules)?;
         self.replayed = replayed;
         self.editor.provenance_mut().timestamp_ms = now_ms;
 
-        let end = packed.queue(term, share, self.end()).map_err(|error| term.end_after(error))?;
-        self.advance_to(term, end);
-        self.backlog.push(self.end(), bytes, term.log.options().queue_bytes_max / 2);
+        let end = packed.queue(tenure, permit, self.end()).map_err(|error| tenure.end_after(error))?;
+        self.advance_to(tenure, end);
+        self.backlog.push(self.end(), bytes, tenure.log.options().queue_bytes_max / 2);
         Ok(self.end())
     }
 
-    pub(super) fn room(&self, term: &Term) -> Room {
+    pub(super) fn room(&self, tenure: &Tenure) -> Room {
         let durable = self.backlog.end_for_room;
-        Room { committed: self.commit_for_room(term).max(durable), durable }
+        Room { committed: self.commit_for_room(tenure).max(durable), durable }
     }
 
     /// The lowest high watermark with which the leader is below its limit of records that are not committed.
-    fn commit_for_room(&self, term: &Term) -> Offset {
-        Offset(self.end().0.saturating_sub_unsigned(term.log.options().uncommitted_records_max - 1))
+    fn commit_for_room(&self, tenure: &Tenure) -> Offset {
+        Offset(self.end().0.saturating_sub_unsigned(tenure.log.options().uncommitted_records_max - 1))
     }
 
-    pub(super) fn advance_to(&mut self, term: &Term, end: Offset) {
+    pub(super) fn advance_to(&mut self, tenure: &Tenure, end: Offset) {
         let provenance = self.editor.provenance_mut();
-        (provenance.end_offset, provenance.epoch) = (end.0, term.epoch.0);
+        (provenance.end_offset, provenance.epoch) = (end.0, tenure.epoch.0);
     }
 
     pub(super) fn end(&self) -> Offset {

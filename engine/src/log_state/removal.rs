@@ -1,6 +1,6 @@
-//! What leaves the contents when the log start moves, or when a snapshot replaces the log.
+//! What leaves the log's state when the log start moves, or when a snapshot replaces the log.
 
-use crate::contents::log::Contents;
+use crate::log_state::log::LogState;
 use crate::values::ids::{Offset, SnapshotId};
 use crate::values::outcome::log_error::LogError;
 use crate::values::snapshot::head::SnapshotHead;
@@ -13,16 +13,16 @@ pub(crate) struct Removed {
     pub(crate) snapshots: Vec<SnapshotId>,
 }
 
-/// Removes from the contents what is before the end of the snapshot. A refusal changes nothing.
+/// Removes from the log's state what is before the end of the snapshot. A refusal changes nothing.
 pub(crate) fn move_start(
-    contents: &mut Contents,
+    log_state: &mut LogState,
     id: SnapshotId,
     is_fetched: impl Fn(&SnapshotId) -> bool,
 ) -> Result<Removed, LogError> {
-    if contents.snapshots().len_of(id).is_none() {
+    if log_state.snapshots().len_of(id).is_none() {
         return Err(LogError::UnknownSnapshot { id });
     }
-    let (ends, start) = (contents.ends(), id.end_offset);
+    let (ends, start) = (log_state.ends(), id.end_offset);
     if start < ends.start {
         return Ok(Removed::default());
     }
@@ -30,19 +30,19 @@ pub(crate) fn move_start(
     if start > committed {
         return Err(LogError::NotCommitted { id, committed });
     }
-    if let Some(epoch) = contents.epochs().at(start - 1)
+    if let Some(epoch) = log_state.epochs().at(start - 1)
         && epoch != id.epoch
     {
         return Err(LogError::ForeignSnapshot { id, epoch });
     }
-    let mut snapshots: Vec<SnapshotId> = contents.snapshots().known().map(|(known, _)| known).collect();
+    let mut snapshots: Vec<SnapshotId> = log_state.snapshots().known().map(|(known, _)| known).collect();
     snapshots.retain(|known| age(*known) < age(id));
     if let Some(fetched) = snapshots.iter().find(|known| is_fetched(known)) {
         return Err(LogError::Fetched { id: *fetched });
     }
-    snapshots.iter().for_each(|older| contents.remove_snapshot(*older));
-    let segments = if start > ends.start || contents.has_segments_before_start() {
-        contents.remove_before(start).iter().map(|segment| segment.base).collect()
+    snapshots.iter().for_each(|older| log_state.remove_snapshot(*older));
+    let segments = if start > ends.start || log_state.has_segments_before_start() {
+        log_state.remove_before(start).iter().map(|segment| segment.base).collect()
     } else {
         Vec::new()
     };
@@ -55,14 +55,14 @@ pub(crate) fn age(id: SnapshotId) -> impl Ord {
 }
 
 /// The log begins again at the end of the snapshot.
-pub(crate) fn replace(contents: &mut Contents, id: SnapshotId, head: &SnapshotHead, bytes: u64) -> Removed {
-    let segments = contents.segments().map(|segment| segment.base).collect();
-    let known = contents.snapshots().known().map(|(known, _)| known);
+pub(crate) fn replace(log_state: &mut LogState, id: SnapshotId, head: &SnapshotHead, bytes: u64) -> Removed {
+    let segments = log_state.segments().map(|segment| segment.base).collect();
+    let known = log_state.snapshots().known().map(|(known, _)| known);
     let snapshots: Vec<SnapshotId> = known.filter(|known| *known != id).collect();
-    if let Err(error) = contents.replace_by(id, head.kraft_version, head.voters.clone()) {
+    if let Err(error) = log_state.replace_by(id, head.kraft_version, head.voters.clone()) {
         unreachable!("the head of snapshot {id} was checked: {error}");
     }
-    snapshots.iter().for_each(|older| contents.remove_snapshot(*older));
-    contents.add_snapshot(id, bytes);
+    snapshots.iter().for_each(|older| log_state.remove_snapshot(*older));
+    log_state.add_snapshot(id, bytes);
     Removed { segments, snapshots }
 }
