@@ -1,28 +1,20 @@
 //! The log without the rules of a quorum, for a program with records or a consensus of its own.
 //!
-//! Begin with [`MetadataLog`]. Its page has a short program, and the rules that your consensus must keep. Most
-//! programs use a [`Member`] instead, which keeps these rules for them. They need this module only for the
+//! Begin with [`MetadataLog`]. Its page names the usual call of each job, and the rules that your consensus must keep. Most
+//! programs use a [`Member`](crate::Member) instead, which keeps these rules for them. They need this module only for the
 //! details of an [`OpenReport`](crate::OpenReport), or of the error inside an [`EngineError`](crate::EngineError).
 //!
 //! | operation | it takes or returns | its errors |
 //! | --- | --- | --- |
-//! | lock a directory | [`MetadataDir`] | [`OpenError`] |
-//! | [open](MetadataLog::open) | [`LogConfig`](crate::LogConfig), [`Role`], [`OpenReport`](crate::OpenReport) | [`OpenError`] |
-//! | [open without a quorum](MetadataLog::open_alone), [free](MetadataLog::free_before) | [`LogConfig::for_own_records`](crate::LogConfig::for_own_records) | [`EngineError`](crate::EngineError) |
-//! | [vote](MetadataLog::vote) | [`VoteOutcome`], [`QuorumStateFile`] | [`ElectionError`] |
-//! | [lead](MetadataLog::become_leader) | [`FetchAnswer`], [`Validity`] | [`ElectionError`], [`ElectionError`], [`ElectionError`] |
+//! | [open](MetadataLog::open) | [`MetadataDir`], [`LogConfig`](crate::LogConfig), [`OpenReport`](crate::OpenReport) | [`OpenError`] |
 //! | [append](MetadataLog#which-append) | [`Ticket`], [`Appended`] | [`AppendError`] |
-//! | [follow](MetadataLog#follow) | [`Leader`], [`EpochEnd`], [`FetchOutcome`], [`FollowerAppend`] | [`LogError`], [`LogError`] |
-//! | [read](MetadataLog::read) | [`Isolation`], [`Fetched`] | [`LogError`] |
-//! | [replay](MetadataLog::replay) | [`Replay`], [`Replayed`], [`ReplayBatch`] | [`ReplayError`], [`ReplayConflict`] |
-//! | [wait for a change](MetadataLog::watch) | [`Watch`], [`Ends`](crate::Ends) | [`LogError`] |
-//! | [remove old records](MetadataLog::clean) | [`RetentionHold`] | [`LogError`] |
-//! | [close](MetadataLog::close) | [`CloseReport`] | [`LogError`] |
+//! | [vote](MetadataLog#vote), [lead](MetadataLog#lead) | [`VoteOutcome`], [`QuorumStateFile`], [`FetchAnswer`] | [`ElectionError`] |
+//! | [follow](MetadataLog#follow) | [`Leader`], [`EpochEnd`], [`FetchOutcome`] | [`LogError`] |
+//! | [read](MetadataLog::read), [replay](MetadataLog::replay) | [`Fetched`], [`Replay`], [`Replayed`] | [`LogError`] |
+//! | [wait](MetadataLog::watch), [clean](MetadataLog::clean), [close](MetadataLog::close) | [`Watch`], [`RetentionHold`], [`CloseReport`] | [`LogError`] |
 //!
 //! After a failed sync, each write fails with [`Fenced`] as its cause. The types for snapshots are in
 //! [`snapshot`](crate::snapshot).
-//!
-//! [`Member`]: crate::Member
 
 // The name of this module is not `log`: after `use kraftlog::*`, that name would hide the crate `log`.
 

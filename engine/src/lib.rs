@@ -1,7 +1,12 @@
 //! The engine of kraftlog: identity, log, snapshots, and vote of a KRaft node, in the files of Apache Kafka 4.x.
 //!
-//! **To write a node, begin with [`Member`].** It starts from a [`NodeConfig`]. While it leads, its
-//! [`Leadership`] decides and writes in one call, `write`. Its `append` returns a [`Commit`] without waiting.
+//! Choose one of three ways in. Each has a short program below.
+//!
+//! | you have | use | the engine does |
+//! | --- | --- | --- |
+//! | a network, and the logic of a controller or a broker | [`Member`] | elections, replication, snapshots, and the state of the cluster |
+//! | a Raft of your own | [`MetadataLog`] | the log, the vote, snapshots, and the recovery after a crash |
+//! | records of your own, and no quorum | [`MetadataLog::open_alone`] | a write-ahead log for any bytes |
 //!
 //! This is the crate `kraftlog` without the tools for operators, so it builds faster. Both have the same paths and the same types. All
 //! examples use the name `kraftlog`, so give that name to this crate:
@@ -10,7 +15,7 @@
 //! kraftlog = { package = "kraftlog-core", git = "file:///path/to/kraftlog" }
 //! ```
 //!
-//! # A first program
+//! # A node: `Member`
 //!
 //! This node is the only voter of a new cluster, in a temporary directory of the crate `tempfile`.
 //!
@@ -40,19 +45,62 @@
 //! }
 //! ```
 //!
-//! # Where to continue
+//! With more voters, let each member [`run`](Member::run), and pass it the requests that it must [`answer`](Member::answer). The module
+//! [`quorum`] has their messages. In the repository, `docs/embedding.md` leads to three controllers and a broker.
 //!
-//! In the repository, `docs/embedding.md` leads from this program to three controllers and a broker.
+//! # Your own Raft: `MetadataLog`
 //!
-//! | name | use |
-//! | --- | --- |
-//! | [`Member`] | A started node, in any role. It keeps the rules of safety for you. |
-//! | [`quorum`] | The messages between members, and subscriptions to the committed records. |
-//! | [`NodeConfig`] | The settings of a node, also from its `server.properties`. |
-//! | [`FormatRequest`](format::FormatRequest) | Describes the format of a new node. |
-//! | [`Loader`](loader::Loader) | Keeps the state of the cluster current, and writes snapshots. |
-//! | [`ErrorKind`] | Says what a caller can do about an error. |
-//! | [`bare_log`] | [`MetadataLog`], the log below a member, with its results and errors. It is for records or a consensus of your own. |
+//! Your code counts the votes, and decides what is committed. **Read the rules on the page of [`MetadataLog`].** Here, node 1 is its own majority.
+//!
+//! ```
+//! use kraftlog::codecs::metadata::TopicRecord;
+//! use kraftlog::{bootstrap::ReplayedState, node::Node, prelude::*};
+//!
+//! # let folder = tempfile::tempdir()?;
+//! # let dir = folder.path();
+//! # kraftlog::io::rt::block_on(async {
+//! let config = NodeConfig::builder(NodeId(1), dir).voter(NodeId(1), "localhost", 9093).build()?;
+//! format(&FormatRequest::new(config.clone(), "Jk01gj4RQRegVl2GLqYuTg")).await?;
+//! let node = Node::start(config).await?; // locks the directory, and checks its identity
+//! let (log, _) = node.open_log().await?;
+//!
+//! let (epoch, voters) = (Epoch(log.election().epoch.0 + 1), log.voters().expect("those of the config").voters);
+//! let first = log.become_leader(epoch, &voters[0], &[NodeId(1)]).await?; // after your election
+//! log.update_high_watermark(first.durable().await?.end()); // when a majority has it
+//! log.activate(epoch, &ReplayedState::new(), 1).await?; // the log is empty, so there is nothing to replay
+//!
+//! let mut record = Vec::new();
+//! let topic_id = kraftlog::codecs::uuid::Uuid::random(|| log.rt().random());
+//! MetadataRecord::from(TopicRecord { name: "orders", topic_id, ..Default::default() }).encode(0, &mut record)?;
+//! log.update_high_watermark(log.append_records(epoch, [record])?.durable().await?.end());
+//! # log.close().await.map_err(EngineError::from)
+//! # })?;
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! # Records of your own: `open_alone`
+//!
+//! ```
+//! use kraftlog::{LogConfig, MetadataLog, bare_log::Isolation};
+//!
+//! # let folder = tempfile::tempdir()?;
+//! # let dir = folder.path();
+//! # kraftlog::io::rt::block_on(async {
+//! let (log, _) = MetadataLog::open_alone(dir, LogConfig::for_own_records()).await?; // recovers from any crash
+//! let appended = log.append_records(log.last_epoch(), ["any bytes"])?.durable().await?; // on stable storage
+//!
+//! for record in log.read(appended.first, Isolation::Committed, 1 << 20).await?.records() {
+//!     assert_eq!(record?.payload(), b"any bytes");
+//! }
+//! log.free_before(appended.end()).await?; // when you no longer need the record
+//! # log.close().await.map_err(kraftlog::EngineError::from)
+//! # })?;
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! # Errors
+//!
+//! `?` converts each error of the engine into an [`EngineError`]. Its [`ErrorKind`] says what a caller can do.
 //!
 //! # Threads and runtimes
 //!
@@ -72,7 +120,10 @@
 //! - `loader` has no effect.
 #![forbid(unsafe_code)]
 
+// Rustdoc lists the methods of `MetadataLog` in the order of the modules.
 mod alone;
+mod log;
+
 pub mod bare_log;
 pub mod bootstrap;
 mod conversions;
@@ -87,7 +138,6 @@ pub mod inspect;
 pub mod internal;
 mod lane;
 pub mod loader;
-mod log;
 mod log_state;
 #[cfg(all(test, loom))]
 mod loom_models;

@@ -40,7 +40,7 @@ impl MetadataLog {
     /// Append with the epoch [`last_epoch`](Self::last_epoch). Each record is committed as soon as it is durable, so a
     /// [`replay`](Self::replay) returns it, and no truncation removes it. Such a log leads until it is closed: it refuses votes,
     /// voters, and the records of another leader.
-    /// See [`MetadataLog`](MetadataLog#records-of-your-own) for an example.
+    /// The [front page](crate#records-of-your-own-open_alone) has an example.
     ///
     /// # Errors
     /// [`OpenError::NotAlone`] for the directory of a node, whose log stays as it is. [`OpenError::DamagedAlone`].

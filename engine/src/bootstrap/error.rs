@@ -46,15 +46,11 @@ pub enum FileFault {
 /// bootstrap records, the next leader aborts that part, and writes all again.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
+#[allow(missing_docs, reason = "the messages describe the plain fields")]
 pub enum BootstrapError {
     /// A file is damaged or has no metadata.version.
     #[error("{} cannot be used: {fault}", path.display())]
-    Invalid {
-        /// The file.
-        path: PathBuf,
-        /// The problem.
-        fault: FileFault,
-    },
+    Invalid { path: PathBuf, fault: FileFault },
     /// A file could not be read.
     #[error(transparent)]
     Io(#[from] IoError),
@@ -135,18 +131,10 @@ pub enum BootstrapError {
     NotBootstrapped,
     /// The new level is not above the current one.
     #[error("metadata.version {to} is not above the current {from}")]
-    NotAnUpgrade {
-        /// The current level.
-        from: MetadataVersion,
-        /// The new level.
-        to: MetadataVersion,
-    },
+    NotAnUpgrade { from: MetadataVersion, to: MetadataVersion },
     /// This build cannot read the records of the new level.
     #[error("metadata.version {to} is not supported; use a newer build")]
-    Unsupported {
-        /// The new level.
-        to: MetadataVersion,
-    },
+    Unsupported { to: MetadataVersion },
     /// The cluster id, which must be in the same batch, cannot be written.
     #[error(transparent)]
     UpgradeClusterId(ClusterIdFault),

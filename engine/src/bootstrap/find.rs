@@ -7,7 +7,6 @@
 //! | absent, or with control records only | present | the records of the legacy file, and a warning: Kafka 5.0 will not read it |
 //! | absent, or with control records only | absent | the default: only the latest metadata.version |
 
-use super::cluster_id::ClusterIdFault;
 use super::error::BootstrapError;
 use super::file::{CheckedFile, FileKind};
 use super::summary::{Summary, Tally};
@@ -149,15 +148,6 @@ impl Bootstrap {
         &self.summary
     }
 
-    /// Adds the ClusterIdRecord if the metadata.version needs one and the records do not have it.
-    ///
-    /// # Errors
-    /// [`ClusterIdFault::Mismatch`] if they have another id.
-    pub fn with_cluster_id(mut self, id: &str) -> Result<Bootstrap, ClusterIdFault> {
-        self.records.extend(self.summary.add_cluster_id(id)?);
-        Ok(self)
-    }
-
     /// Returns the source of the records.
     pub fn source(&self) -> &BootstrapSource {
         &self.source
@@ -169,7 +159,7 @@ impl Bootstrap {
     }
 
     /// Returns the metadata.version of the records. This build may not know it, because a newer one may have
-    /// written the file. [`activate()`](super::activate()) checks that.
+    /// written the file. [`activate`](crate::MetadataLog::activate) checks that.
     pub fn metadata_version(&self) -> MetadataVersion {
         self.summary.metadata_version
     }

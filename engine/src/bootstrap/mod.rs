@@ -5,7 +5,8 @@
 //! [`MetadataLog::activate`](crate::MetadataLog::activate) appends what a new leader must write first.
 //!
 //! From the experimental [`MetadataVersion::WITH_CLUSTER_ID`](crate::codecs::features::MetadataVersion::WITH_CLUSTER_ID),
-//! the cluster id is in the log, too (KIP-1262). [`metadata_version_upgrade`] adds it to the log of an older cluster.
+//! the cluster id is in the log, too (KIP-1262). [`Leadership::upgrade_to_cluster_id_record`](crate::Leadership::upgrade_to_cluster_id_record)
+//! adds it to the log of an older cluster.
 //!
 //! This runs on the caller's thread and locks what the handle of the log locks. The lane `kraftlog-files` reads the checkpoint.
 //!

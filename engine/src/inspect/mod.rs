@@ -1,9 +1,4 @@
-//! Looks at the files of a log without opening it. Nothing here writes a file or takes a lock.
-//!
-//! | question | function |
-//! | --- | --- |
-//! | Would the log open, and what would it have then? | [`would_open`] |
-//! | Which batches can be read, also after damage? | [`read_segments`] |
+//! Says whether a log would open, and what it would have then. Nothing here writes a file or takes a lock.
 //!
 //! ```
 //! use kraftlog::inspect::would_open;

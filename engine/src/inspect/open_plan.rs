@@ -54,8 +54,8 @@ pub struct OpenRefusal {
 
 /// Says what [`MetadataLog::open`](crate::MetadataLog::open) would do with the log directory `dir`, which contains `__cluster_metadata-0`.
 ///
-/// It reads what an open reads. After a clean close that is only the last batch, so use [`read_segments`](super::read_segments) to find
-/// all damage. The answer is reliable only while no node is running on the directory.
+/// It reads what an open reads. After a clean close that is only the last batch, so use `kraftlog verify`, or its library,
+/// to find all damage. The answer is reliable only while no node is running on the directory.
 ///
 /// # Errors
 /// Those of an open, except for locks and writes. [`OpenError::Io`] if `dir` is missing, or is `__cluster_metadata-0` itself.

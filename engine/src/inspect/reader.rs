@@ -59,38 +59,6 @@ pub struct SegmentsRead {
 ///
 /// The rules are those of the open of a voter.
 ///
-/// ```
-/// use kraftlog::codecs::batch::Batch;
-/// use kraftlog::inspect::{DamagedPlace, FoundSegment, LogFiles, ReadOptions, SegmentVisitor, read_segments};
-/// use kraftlog::io::{PortableDisk, rt::block_on};
-/// use kraftlog::{LogConfig, Offset};
-///
-/// struct Printer;
-///
-/// impl SegmentVisitor for Printer {
-///     fn batch(&mut self, _: &FoundSegment, _position: u64, batch: &Batch<'_>) {
-///         println!("a batch at offset {}", batch.header().base_offset);
-///     }
-///
-///     fn damage(&mut self, segment: &FoundSegment, damage: DamagedPlace) {
-///         println!("{}: bytes {:?} are damaged", segment.path.display(), damage.skipped);
-///     }
-///
-///     fn jump(&mut self, segment: &FoundSegment, expected: Offset) {
-///         println!("the log jumps from offset {expected} to {}", segment.base);
-///     }
-/// }
-///
-/// # let temporary = tempfile::tempdir()?;
-/// # let dir = temporary.path();
-/// # std::fs::create_dir(dir.join("__cluster_metadata-0"))?;
-/// let (disk, part_dir) = (&*PortableDisk::new(), dir.join("__cluster_metadata-0"));
-/// let (files, _refusals) = block_on(LogFiles::read(disk, &part_dir, &LogConfig::default()))?;
-/// let read = block_on(read_segments(disk, &files, ReadOptions::default(), &mut Printer))?;
-/// println!("the log ends at offset {}", read.extent.end);
-/// # Ok::<(), Box<dyn std::error::Error>>(())
-/// ```
-///
 /// # Errors
 /// Those of the disk. Damage is no error.
 ///

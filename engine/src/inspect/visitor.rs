@@ -6,7 +6,7 @@ use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::batch::Batch;
 use std::ops::Range;
 
-/// Gets what [`read_segments`](super::read_segments) finds, in the order of the files.
+/// Gets what [`read_segments`](super::reader::read_segments) finds, in the order of the files.
 pub trait SegmentVisitor {
     /// A batch with a right CRC begins at `position`. It continues the batch before it, unless damage or a jump is between them.
     fn batch(&mut self, segment: &FoundSegment, position: u64, batch: &Batch<'_>);
@@ -38,6 +38,6 @@ pub struct DamagedPlace {
     pub intact_crcs: Vec<u32>,
     /// The leader epoch of the batch before this place may be wrong. No CRC covers it.
     pub doubts_previous_epoch: bool,
-    /// The position from which the reader has not searched, because it has reached [`DAMAGED_PLACES_MAX`](super::DAMAGED_PLACES_MAX).
+    /// The position from which the reader has not searched, because it has reached [`DAMAGED_PLACES_MAX`](super::reader::DAMAGED_PLACES_MAX).
     pub unread_from: Option<u64>,
 }

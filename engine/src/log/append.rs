@@ -43,28 +43,16 @@ impl AsLeader {
 }
 
 impl MetadataLog {
-    /// Queues one batch as leader of `epoch`, after all earlier calls, and returns its offsets immediately. Base offset
-    /// and epoch of the given batch do not matter; they are replaced.
+    /// Queues one batch of encoded records as leader of `epoch`, after all earlier calls, and returns its offsets immediately. The
+    /// records survive a crash together, or not at all. In a log that [is alone](MetadataLog::open_alone), `epoch` is
+    /// [`last_epoch`](MetadataLog::last_epoch).
     ///
     /// Nothing is durable on return; wait for [`Ticket::durable`]. Batches that wait at the same time share one sync.
     ///
     /// # Errors
     /// [`AppendError::WrongEpoch`] if this log does not lead `epoch`; [`AppendError::QueueFull`] if too much is queued;
-    /// [`AppendError::EarlierFailed`] if an append has failed, and no caller had received that
-    /// failure when this call began. The log is unchanged after any error.
-    pub fn append_as_leader(&self, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, AppendError> {
-        let leader = self.as_leader(epoch);
-        let mut batch = self.check_leader_batch(batch)?;
-        let permit = self.take_permit(batch.bytes.len())?;
-        self.queue_as_leader(permit, leader, &mut batch, |_| Ok(()))
-    }
-
-    /// Builds one batch of encoded metadata records, with the time of the runtime's clock, and appends it as
-    /// [`append_as_leader`](MetadataLog::append_as_leader) does.
-    ///
-    /// # Errors
-    /// Those of [`append_as_leader`](MetadataLog::append_as_leader); [`AppendError::BadRecord`] with the number of the
-    /// record that is not valid.
+    /// [`AppendError::EarlierFailed`] if an append has failed, and no caller had received that failure when this call began;
+    /// [`AppendError::BadRecord`] with the number of a record that is not valid. The log is unchanged after any error.
     pub fn append_records<R: AsRef<[u8]>>(
         &self,
         epoch: Epoch,
@@ -106,22 +94,18 @@ impl MetadataLog {
     /// tickets, and wait for each one.
     ///
     /// ```
-    /// # use kraftlog::bare_log::{AppendError, MetadataDir};
-    /// # use kraftlog::{Epoch, LogConfig, MetadataLog};
+    /// # use kraftlog::{LogConfig, MetadataLog, bare_log::AppendError};
     /// # let temporary = tempfile::tempdir()?;
-    /// # let dir = kraftlog::io::rt::block_on(MetadataDir::open(temporary.path(), kraftlog::io::BackendChoice::Portable))?;
-    /// # let (log, _) = MetadataLog::open_blocking(dir, LogConfig::default())?;
-    /// # let (epoch, records) = (Epoch(1), [[1u8, 20, 0, 0]]);
-    /// # kraftlog::io::rt::block_on(log.initialize_leader_epoch(epoch))?;
     /// # kraftlog::io::rt::block_on(async {
+    /// # let (log, _) = MetadataLog::open_alone(temporary.path(), LogConfig::for_own_records()).await?;
+    /// # let (epoch, records) = (log.last_epoch(), ["any bytes"]);
     /// let end = log.end_offset();
     /// log.append_records_after(epoch, end, records).await?.durable().await?;
     ///
     /// let late = log.append_records_after(epoch, end, records).await;
     /// assert!(matches!(late, Err(AppendError::OtherEnd { .. })));
-    /// # Ok::<(), AppendError>(())
+    /// # log.close().await.map_err(kraftlog::EngineError::from)
     /// # })?;
-    /// # log.close_blocking()?;
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     ///
@@ -160,6 +144,17 @@ impl MetadataLog {
     ) -> Result<Appended, AppendError> {
         let leader = self.as_leader(epoch);
         block_on(&*self.shared().rt, self.append_until_durable(leader, || self.build(epoch, records)))
+    }
+
+    /// As [`append_records`](MetadataLog::append_records), with one complete batch. Its base offset and its epoch are replaced.
+    ///
+    /// # Errors
+    /// Those of [`append_records`](MetadataLog::append_records); [`AppendError::BadBatch`].
+    pub fn append_as_leader(&self, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, AppendError> {
+        let leader = self.as_leader(epoch);
+        let mut batch = self.check_leader_batch(batch)?;
+        let permit = self.take_permit(batch.bytes.len())?;
+        self.queue_as_leader(permit, leader, &mut batch, |_| Ok(()))
     }
 
     /// As [`append_records_and_wait`](MetadataLog::append_records_and_wait), with one complete batch.

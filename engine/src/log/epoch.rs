@@ -24,7 +24,7 @@ impl MetadataLog {
     /// has voted for another one in `epoch` cannot lead it.
     ///
     /// # Errors
-    /// [`ElectionError`]. If only the append failed, [`append_leader_change`](MetadataLog::append_leader_change) repeats it.
+    /// [`ElectionError`]. This epoch may be used up then: [`resign`](MetadataLog::resign), and campaign in the next one.
     ///
     /// # Cancel safety
     /// The leadership may be recorded, and the epoch begun, anyway.

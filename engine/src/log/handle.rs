@@ -22,40 +22,36 @@ use std::sync::Arc;
 /// The metadata log of one open directory. Clones share it. Dropping the last one finishes what is queued and frees the
 /// directory.
 ///
-/// This guide is for a program with records or a consensus of its own. All others use `Member`, which keeps these
-/// rules for them.
+/// This guide is for a program with records or a consensus of its own. The [front page](crate) has a short program for each. All
+/// others use a [`Member`](crate::Member), which keeps these rules for them.
 ///
-/// # Records of your own
+/// # The usual call of each job
 ///
-/// Without a quorum, this is a write-ahead log for any bytes:
+/// | job | records of your own | a consensus of your own |
+/// | --- | --- | --- |
+/// | open | [`open_alone`](Self::open_alone) | [`Node::open_log`](crate::node::Node::open_log) |
+/// | take a role | | [`vote`](Self::vote), then [`become_leader`](Self::become_leader) or [`follow`](Self::follow) |
+/// | append | [`append_records`](Self::append_records) | the same; a follower calls [`apply_fetch`](Self::apply_fetch) |
+/// | wait until it is durable | [`Ticket::durable`](crate::bare_log::Ticket::durable) | the same |
+/// | commit | | [`update_high_watermark`](Self::update_high_watermark); [`committed`](Self::committed) waits for it |
+/// | rebuild your state | [`replay`](Self::replay) | the same |
+/// | read from an offset | [`read`](Self::read) | for a follower, [`answer_fetch`](Self::answer_fetch) |
+/// | store your state | [`create_snapshot`](Self::create_snapshot) | the same |
+/// | free space | [`free_before`](Self::free_before) | the log [cleans](Self::clean) itself behind its snapshots |
 ///
-/// ```
-/// use kraftlog::LogConfig;
-/// use kraftlog::bare_log::MetadataLog;
-///
-/// # let temporary = tempfile::tempdir()?;
-/// # let path = temporary.path();
-/// # kraftlog::io::rt::block_on(async {
-/// let (log, _) = MetadataLog::open_alone(path, LogConfig::for_own_records()).await?; // recovers it from any crash
-/// let appended = log.append_records(log.last_epoch(), ["any bytes"])?.durable().await?; // on stable storage
-/// log.free_before(appended.end()).await?; // when you no longer need the record
-/// log.close().await?;
-/// # Ok::<(), kraftlog::EngineError>(())
-/// # })?;
-/// # Ok::<(), Box<dyn std::error::Error>>(())
-/// ```
-///
-/// In the repository, `engine/examples/own_records.rs` also reads the records after a restart. Of the rest of this guide,
-/// you need only the next section.
+/// Most other methods are steps of these, with the names of Kafka's interface `RaftLog`. They are for a port of Kafka's Raft.
 ///
 /// # Which append?
 ///
 /// | method | use it when | it takes | if the queue is full |
 /// | --- | --- | --- | --- |
-/// | [`append_records`](Self::append_records) | you lead; **begin with this one** | encoded records | it fails |
-/// | [`append_as_leader`](Self::append_as_leader) | you lead, and build your own batches | one batch | it fails |
-/// | [`append_as_follower`](Self::append_as_follower) | you follow, and a leader has answered a fetch | its batches | it fails |
-/// | [`append_records_and_wait`](Self::append_records_and_wait) | you lead, on a thread that may block until they are durable | encoded records | the thread waits |
+/// | [`append_records`](Self::append_records) | **begin with this one** | encoded records | it fails |
+/// | [`append_records_when_possible`](Self::append_records_when_possible) | tasks may write faster than the disk | encoded records | the task waits |
+/// | [`append_records_after`](Self::append_records_after) | no other task's records may come before yours | these, and the end that you expect | the task waits |
+/// | [`append_records_and_wait`](Self::append_records_and_wait) | your thread may block until they are durable | encoded records | the thread waits |
+/// | [`append_as_leader`](Self::append_as_leader) | you build your own batches | one batch | it fails |
+/// | [`append_and_wait`](Self::append_and_wait) | you build them, and your thread may block | one batch | the thread waits |
+/// | [`append_as_follower`](Self::append_as_follower) | you follow, and do the other steps of `apply_fetch` yourself | the leader's batches | it fails |
 ///
 /// Each call appends after all earlier ones. A [`Ticket`](crate::bare_log::Ticket) has the offsets at once, and tells when the batch is durable.
 /// If an append fails, the log refuses those of the leader until a caller has received that failure, from a ticket or from such a refusal.
@@ -64,8 +60,6 @@ use std::sync::Arc;
 /// also the batches of other clients. So it must have the same permissions and file descriptors as the rest
 /// of the process. A thread with a sandbox of its own should use tickets.
 ///
-/// The [other appends](#other-appends) are for special cases.
-///
 /// # With a consensus of your own
 ///
 /// Start a [`Node`](crate::node::Node), which locks the directories and checks their identity, and call its
@@ -73,8 +67,8 @@ use std::sync::Arc;
 /// before `become_leader` or `follow`, and an epoch that begins before its vote is recorded.
 /// In the repository, `engine/examples/leader.rs` is a complete program, from the format to a restart.
 ///
-/// Some async calls have a twin that ends with `_blocking`. For the others, use
-/// [`block_on`](crate::io::rt::block_on). Call neither of them inside an async task.
+/// Without a runtime, give each future to [`block_on`](crate::io::rt::block_on), or call its twin that ends with `_blocking`, if it
+/// has one. Call neither of them inside an async task.
 ///
 /// ## What must be durable before which answer
 ///
@@ -146,25 +140,6 @@ use std::sync::Arc;
 ///         }
 ///     }
 /// }
-/// # use kraftlog::io::BackendChoice;
-/// # use kraftlog::{Epoch, LogConfig, NodeId};
-/// # use kraftlog::bare_log::MetadataDir;
-/// # fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # let temporary = tempfile::tempdir()?;
-/// # let open = |name| {
-/// #     let path = temporary.path().join(name);
-/// #     std::fs::create_dir(&path)?;
-/// #     let dir = kraftlog::io::rt::block_on(MetadataDir::open(&path, BackendChoice::Auto))?;
-/// #     Ok::<_, Box<dyn std::error::Error>>(MetadataLog::open_blocking(dir, LogConfig::default())?.0)
-/// # };
-/// # let (leader, log) = (open("leader")?, open("follower")?);
-/// # kraftlog::io::rt::block_on(leader.initialize_leader_epoch(Epoch(3)))?;
-/// # for _ in 0..100 { leader.append_records(Epoch(3), [[1u8, 20, 0, 0]])?; }
-/// # kraftlog::io::rt::block_on(leader.flush())?;
-/// # kraftlog::io::rt::block_on(follow(&log, Leader { node: NodeId(1), epoch: Epoch(3) }, &leader))?;
-/// # assert_eq!(log.durable_end(), leader.end_offset());
-/// # Ok(())
-/// # }
 /// ```
 ///
 /// After `Gap`, `Overlap`, and `BadBatch`, fetch again. A correct node can also be refused because another
@@ -190,18 +165,6 @@ use std::sync::Arc;
 /// If your program also locks the file `.lock` itself, give [`DirLock::assume_held`](kraftlog_io::DirLock::assume_held) to [`MetadataDir::with_lock`](crate::bare_log::MetadataDir::with_lock), and keep your lock
 /// until `close` has returned. It must be an `fcntl` lock, as Java takes it: **`flock` and Rust's `File::lock` keep out neither Kafka nor kraftlog**. To have the lock
 /// before you open the log, take it with [`DirLock::acquire_new`](kraftlog_io::DirLock::acquire_new).
-///
-/// # Other appends
-///
-/// | method | use it when | it takes | if the queue is full |
-/// | --- | --- | --- | --- |
-/// | [`append_records_when_possible`](Self::append_records_when_possible) | you lead, and tasks may write faster than the disk | encoded records | the task waits |
-/// | [`append_records_after`](Self::append_records_after) | you lead, and no other task's records may come before yours | encoded records, and the end that you expect | the task waits |
-/// | [`try_append`](Self::try_append) | you lead, and have called [`reserve`](Self::reserve), to append under a lock of your own | one batch | it uses the permit |
-/// | [`append_and_wait`](Self::append_and_wait) | you lead, on a thread that may block until it is durable | one batch | the thread waits |
-/// | `append_and_wait_as_task` | you test `append_and_wait` on a simulated machine (feature `sim`) | one batch | the task waits |
-/// | [`append_leader_change`](Self::append_leader_change) | you begin an epoch without [`become_leader`](Self::become_leader), which calls it | the voters | it fails |
-/// | [`append_at`](Self::append_at) | you assign offsets and decide who leads yourself | one batch | it fails |
 #[derive(Clone)]
 pub struct MetadataLog {
     handle: Arc<Handle>,

@@ -17,6 +17,7 @@ use std::path::PathBuf;
 /// [`SyncFailed`](StartError::SyncFailed), the node must stop.
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
+#[allow(missing_docs, reason = "the messages describe the plain fields")]
 pub enum StartError {
     /// The node can take part in the first election of its cluster, and a directory has no `meta.properties`.
     #[error(
@@ -102,9 +103,7 @@ pub enum StartError {
     /// The metadata directory is not usable.
     #[error("the metadata directory {} cannot be used", dir.display())]
     MetadataDirUnavailable {
-        /// The directory.
         dir: PathBuf,
-        /// The reason.
         #[source]
         cause: LogDirError,
     },

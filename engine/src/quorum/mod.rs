@@ -6,8 +6,8 @@
 //! | [`Leadership`] | While the node leads: linearizable [writes](Leadership::write) and reads, and changes of the voters. |
 //! | [`Subscription`] | The committed records, on any node. |
 //!
-//! [`Follower`] and [`Member::campaign`] are steps of `run`. Only a loop of your own needs them. The
-//! `answer_*` calls are those of `answer`, without the addresses of the leader, which a dynamic quorum needs.
+//! The calls `answer_*` are for a server that has one handler for each of Kafka's requests. Unlike `answer`, they do not add the
+//! addresses of the leader, which a dynamic quorum needs.
 //!
 //! A [`Request`] and its [`Response`] are plain values with the fields of Kafka's messages. With the feature
 //! `serde`, they have `Serialize` and `Deserialize`. Your network may lose, delay, and

@@ -107,7 +107,8 @@ pub struct LogConfig {
     /// Memory for recent batches, from which reads are answered, in bytes. A group above this size is slower.
     pub tail_cache_bytes_max: usize,
     /// Most bytes that wait for the disk. Above it, `append_*` fail with `QueueFull`, and
-    /// [`reserve`](crate::MetadataLog::reserve) waits. One append of a `Leadership` may exceed it, and its `room` waits
+    /// [`append_records_when_possible`](crate::MetadataLog::append_records_when_possible) waits.
+    /// One append of a `Leadership` may exceed it, and its `room` waits
     /// while half as many bytes are not committed.
     pub queue_bytes_max: usize,
     /// While this many of its records are not committed, a `Leadership` refuses appends, and its `room`

@@ -71,10 +71,10 @@ impl Member {
         Leadership::begin(self, &candidacy, &tally.granting).await
     }
 
-    /// As [`campaign`](Member::campaign), for the only voter of a quorum, which needs no network.
+    /// Elects the only voter of a quorum. Such a node needs no network, and no [`run`](Member::run).
     ///
     /// # Errors
-    /// Those of [`campaign`](Member::campaign). A quorum with other voters is refused, and nothing changes.
+    /// A quorum with other voters is refused, and nothing changes. So is a node that leads already, or whose log may be an older copy.
     pub async fn lead_alone(&self) -> Result<Leadership, EngineError> {
         let not_alone = || QuorumError::NotAlone { node: self.id() }.into();
         match self.campaign(|_| std::future::ready(Err(()))).await {

@@ -14,7 +14,7 @@ use std::time::Duration;
 impl Member {
     /// Decides on a vote or a pre-vote. A vote and its epoch are durable on return. A pre-vote stores only a newer epoch.
     ///
-    /// A voter grants no pre-vote while it leads, or while its [`Follower`](crate::quorum::follower::Follower) hears from the leader. So a node that has lost
+    /// A voter grants no pre-vote while it leads, or while it hears from the leader. So a node that has lost
     /// its connection cannot disturb the others. A [new voter](Member::is_new_voter) votes only for a candidate that [needs all voters](VoteRequest::needs_all).
     ///
     /// # Errors

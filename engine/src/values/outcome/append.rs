@@ -32,6 +32,7 @@ impl Appended {
 /// [`batch::AppendError`](kraftlog_codecs::batch::AppendError), in contrast, is about one record that a batch in memory does not take.
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
+#[allow(missing_docs, reason = "the messages describe the plain fields")]
 pub enum AppendError {
     /// No records were given.
     #[error("the append has no records")]
@@ -104,10 +105,7 @@ pub enum AppendError {
     #[error(
         "this log leads epoch {epoch} and cannot append as follower; resign or follow a newer epoch first"
     )]
-    IsLeader {
-        /// The epoch that this log leads.
-        epoch: Epoch,
-    },
+    IsLeader { epoch: Epoch },
     /// This node is in a newer epoch. Or `quorum-state` does not have the epoch yet, and after a restart, the node could vote in it.
     #[error(
         "the records come from the leader of epoch {epoch}, but this node has stored {}; {}",
@@ -170,10 +168,7 @@ pub enum AppendError {
     },
     /// Offsets would pass 2^63.
     #[error("the log has no offsets left after {end}")]
-    OffsetsUsedUp {
-        /// Where the log ends.
-        end: Offset,
-    },
+    OffsetsUsedUp { end: Offset },
     /// Too many bytes are queued.
     #[error(
         "{waiting} bytes wait for the disk, the limit is {limit}; wait with `append_records_when_possible`, or with `room` of a `Leadership`, or try again later"

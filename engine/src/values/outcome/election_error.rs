@@ -9,86 +9,48 @@ use kraftlog_io::IoError;
 /// Why a node could not vote, follow, or lead. Nothing was appended.
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
+#[allow(missing_docs, reason = "the messages describe the plain fields")]
 pub enum ElectionError {
     // The vote in `quorum-state`. Its old content is still valid.
     /// The epoch is below the one on disk: that of `quorum-state`, or the last one of the log.
     #[error("epoch {given} is below {stored}, the epoch in quorum-state or in the log")]
-    EpochGoesDown {
-        /// The epoch given.
-        given: i32,
-        /// The epoch on disk.
-        stored: i32,
-    },
+    EpochGoesDown { given: i32, stored: i32 },
     /// This node has voted for another candidate in this epoch.
     #[error("this node voted for {stored} in epoch {epoch} and cannot vote for {given}")]
-    VotedAlready {
-        /// The epoch.
-        epoch: i32,
-        /// Candidate on disk.
-        stored: i32,
-        /// Candidate given.
-        given: i32,
-    },
+    VotedAlready { epoch: i32, stored: i32, given: i32 },
     /// This node has voted in this epoch, and the given state names neither the candidate nor a leader. After a
     /// restart, the node could vote again.
     #[error(
         "this node voted for {stored} in epoch {epoch}, which has no leader yet; the vote cannot be omitted"
     )]
-    VoteLeftOut {
-        /// The epoch.
-        epoch: i32,
-        /// Candidate on disk.
-        stored: i32,
-    },
+    VoteLeftOut { epoch: i32, stored: i32 },
     /// The recorded vote is for one directory of the candidate, and a file of version 0 has no directories. After a restart, the
     /// node could vote for another one.
     #[error(
         "this node voted for one directory of node {stored} in epoch {epoch}; version 0 of quorum-state cannot store the directory"
     )]
-    DirectoryLeftOut {
-        /// The epoch.
-        epoch: i32,
-        /// Candidate on disk.
-        stored: i32,
-    },
+    DirectoryLeftOut { epoch: i32, stored: i32 },
     /// The epoch has a leader. The leader of an epoch never changes, and while it is known no vote is given.
     #[error(
         "node {stored} leads epoch {epoch}; neither another leader nor a new vote can be recorded for it"
     )]
-    LeaderKnown {
-        /// The epoch.
-        epoch: i32,
-        /// The leader on disk.
-        stored: i32,
-    },
+    LeaderKnown { epoch: i32, stored: i32 },
     /// A node does not follow itself. After an election, `become_leader` records its leadership.
     #[error("node {node} is this node; use `become_leader` after it was elected")]
-    OwnId {
-        /// This node.
-        node: NodeId,
-    },
+    OwnId { node: NodeId },
     /// This log has led the epoch, so it cannot follow a leader in it.
     #[error(
         "this log has led epoch {epoch} and cannot follow node {given} in it; a new leader needs a newer epoch"
     )]
-    OwnEpoch {
-        /// The epoch.
-        epoch: Epoch,
-        /// The leader given.
-        given: NodeId,
-    },
+    OwnEpoch { epoch: Epoch, given: NodeId },
     /// No node has a negative id. In Kafka's answers, -1 means that no leader is known.
     #[error(
         "{node} is not the id of a leader; to store an epoch without a leader, use `quorum_state().write`"
     )]
-    NegativeId {
-        /// The leader given.
-        node: NodeId,
-    },
+    NegativeId { node: NodeId },
     /// No open would accept this state.
     #[error("the state is not valid")]
     Invalid {
-        /// What is wrong with it.
         #[source]
         cause: kraftlog_codecs::quorum::QuorumStateError,
     },
@@ -112,12 +74,7 @@ pub enum ElectionError {
     // The begin of an epoch.
     /// The log has this epoch, or a higher one.
     #[error("epoch {given} is not above {last}, the last epoch in the log")]
-    NotAbove {
-        /// The epoch given.
-        given: Epoch,
-        /// The newest in the log.
-        last: Epoch,
-    },
+    NotAbove { given: Epoch, last: Epoch },
     /// This node has led the epoch, perhaps before a restart. It may have sent records to others that it has lost or
     /// truncated since, so it must not lead this epoch again.
     #[error("this node has led epoch {led} and cannot lead epoch {given}; it needs a newer epoch")]
@@ -132,12 +89,7 @@ pub enum ElectionError {
     #[error(
         "quorum-state does not record node {node} as leader of epoch {given}; use `become_leader` after an election, or write the vote first"
     )]
-    NotRecorded {
-        /// The epoch given.
-        given: Epoch,
-        /// This node.
-        node: NodeId,
-    },
+    NotRecorded { given: Epoch, node: NodeId },
     /// `quorum-state` has a leader for the epoch that this log follows, or that was stored before this open. If that was this node, it may
     /// have sent records that it has lost since.
     #[error("quorum-state has node {leader} as the leader of epoch {given}; this log needs a newer epoch")]
@@ -151,16 +103,10 @@ pub enum ElectionError {
     #[error(
         "quorum-state records no leader of epoch {given}, and this directory belongs to a node, although its meta.properties has no valid node id; use `become_leader` after an election"
     )]
-    NoNodeId {
-        /// The epoch given.
-        given: Epoch,
-    },
+    NoNodeId { given: Epoch },
     /// While the epoch was being begun, this node resigned, voted in a newer epoch, or followed a leader.
     #[error("epoch {given} ended before it had begun")]
-    Ended {
-        /// The epoch given.
-        given: Epoch,
-    },
+    Ended { given: Epoch },
     /// The epoch checkpoint could not be written.
     #[error("the epoch checkpoint could not be written")]
     EpochNotWritten(#[source] IoError),
@@ -169,20 +115,12 @@ pub enum ElectionError {
         "a log from `open_alone` skips no epoch, and epoch {given} is not the next one; append with the epoch `last_epoch`"
     )]
     #[non_exhaustive]
-    Skips {
-        /// The epoch given.
-        given: Epoch,
-    },
+    Skips { given: Epoch },
 
     // The first batch of a leader.
     /// The given leader is another node. Nothing was recorded.
     #[error("the leader given is node {given}, but this is node {own}")]
-    OtherNode {
-        /// The leader given.
-        given: NodeId,
-        /// This node.
-        own: NodeId,
-    },
+    OtherNode { given: NodeId, own: NodeId },
     /// Neither log nor snapshot has a voter set, and none was configured.
     #[error("kraft.version is {kraft_version} but no voter set is in the log, in a snapshot or configured")]
     NoVoterSet {
@@ -191,10 +129,7 @@ pub enum ElectionError {
     },
     /// The leader is not one of the voters.
     #[error("node {leader} is not in the voter set and cannot be leader")]
-    NotAVoter {
-        /// The node that asked.
-        leader: NodeId,
-    },
+    NotAVoter { leader: NodeId },
     /// The leader's id is a voter, under another directory id.
     #[error("node {leader} is a voter with directory id {expected}, not {found}: another disk")]
     OtherDirectory {
@@ -209,14 +144,7 @@ pub enum ElectionError {
     #[error(
         "the leader change must be the first batch of epoch {epoch}, which begins at offset {start}; the log ends at {end}"
     )]
-    NotFirst {
-        /// The epoch.
-        epoch: Epoch,
-        /// Where it begins.
-        start: Offset,
-        /// Where the log ends.
-        end: Offset,
-    },
+    NotFirst { epoch: Epoch, start: Offset, end: Offset },
     /// The voter set does not fit into a batch.
     #[error("the control records cannot be encoded")]
     Encode(#[from] kraftlog_codecs::batch::AppendError),

@@ -21,18 +21,12 @@ pub(crate) const FETCHED_WITHIN: Duration = Duration::from_secs(60);
 /// Why a log could not be read, truncated, cleaned, or closed, or why a wait has ended.
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
+#[allow(missing_docs, reason = "the messages describe the plain fields")]
 pub enum LogError {
     // Reads and replays.
     /// The log does not have this offset.
     #[error("offset {offset} is not in the log, which starts at {start} and ends at {end}")]
-    OutOfRange {
-        /// The offset asked for.
-        offset: Offset,
-        /// Where the log starts.
-        start: Offset,
-        /// Where it ends.
-        end: Offset,
-    },
+    OutOfRange { offset: Offset, start: Offset, end: Offset },
     /// The bytes on disk changed: there is no valid batch any more.
     #[error(
         "{} is damaged at byte {position}, where offset {offset} is expected; keep the file and examine it with `kraftlog dump`",
@@ -81,9 +75,7 @@ pub enum LogError {
     /// A batch of the log is not one that KRaft writes.
     #[error("cannot decode the batch at offset {offset} of the log")]
     BadBatch {
-        /// Where.
         offset: Offset,
-        /// What is wrong with it.
         #[source]
         cause: DecodeError,
     },
@@ -109,10 +101,7 @@ pub enum LogError {
     },
     /// A leader never truncates its log. Follow the new leader, or resign, before.
     #[error("this log leads epoch {epoch} and cannot be truncated")]
-    IsLeader {
-        /// The epoch that this log leads.
-        epoch: Epoch,
-    },
+    IsLeader { epoch: Epoch },
     /// The leader has answered a request for another log end, or this node follows another leader now. Fetch again.
     #[error(
         "the answer is for a log that ends at offset {} in epoch {}; it ends at {} in epoch {} now, or the leader has changed",
@@ -140,18 +129,10 @@ pub enum LogError {
     // The removal of old records.
     /// The log does not have this snapshot.
     #[error("there is no snapshot {id}")]
-    UnknownSnapshot {
-        /// The snapshot.
-        id: SnapshotId,
-    },
+    UnknownSnapshot { id: SnapshotId },
     /// The snapshot ends above what is committed and durable.
     #[error("snapshot {id} ends above offset {committed}, up to which the log is committed and durable")]
-    NotCommitted {
-        /// The snapshot.
-        id: SnapshotId,
-        /// Everything below is committed and durable.
-        committed: Offset,
-    },
+    NotCommitted { id: SnapshotId, committed: Offset },
     /// The snapshot has another history than the log.
     #[error("snapshot {id} does not belong to this log, which has epoch {epoch} before the same offset")]
     ForeignSnapshot {

@@ -89,6 +89,7 @@ pub struct ValidAfter {
 /// Why [`MetadataLog::open`](crate::MetadataLog::open) refused or failed.
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
+#[allow(missing_docs, reason = "the messages describe the plain fields")]
 pub enum OpenError {
     /// An option is outside its limits.
     #[error("option {option} is {given}, allowed is {lowest} to {highest}")]
@@ -108,25 +109,16 @@ pub enum OpenError {
     Lock(#[from] LockError),
     /// The path is that of the log in the directory.
     #[error("{} belongs to the directory {}; open that one", path.display(), path.parent().unwrap_or(path).display())]
-    OfTheLog {
-        /// The path given.
-        path: PathBuf,
-    },
+    OfTheLog { path: PathBuf },
     /// The requested back end is not available here, or not at the moment.
     #[error(transparent)]
     Backend(#[from] BackendError),
     /// Another handle in this process has the log open.
     #[error("the log in {} is already open in this process; close it first", path.display())]
-    AlreadyOpen {
-        /// The directory.
-        path: PathBuf,
-    },
+    AlreadyOpen { path: PathBuf },
     /// The lock file of the directory was deleted after it was locked, so it excludes no other process.
     #[error("the lock file in {} was deleted, so another process may use the directory; stop all other nodes in it, then open it again", path.display())]
-    LockLost {
-        /// The directory.
-        path: PathBuf,
-    },
+    LockLost { path: PathBuf },
     /// `kraftlog restore` was interrupted while it moved files.
     #[error("{} says that a restore was interrupted; run the same `kraftlog restore` command again", path.display())]
     RestoreInterrupted {
@@ -267,18 +259,14 @@ pub enum OpenError {
     /// `leader-epoch-checkpoint` has a version that only a newer build knows.
     #[error("{} cannot be used; use a newer build", path.display())]
     EpochCacheInvalid {
-        /// The file.
         path: PathBuf,
-        /// What is wrong.
         #[source]
         cause: EpochsError,
     },
     /// `quorum-state` cannot be read. Open does not replace it, because it may contain a vote.
     #[error("{} cannot be read, and without it this node could vote twice in one epoch; {}", path.display(), cause.next_step())]
     QuorumStateInvalid {
-        /// The file.
         path: PathBuf,
-        /// What is wrong.
         #[source]
         cause: QuorumStateError,
     },
@@ -318,9 +306,7 @@ pub enum OpenError {
     /// `partition.metadata` cannot be read.
     #[error("{} cannot be read; if the directory has the metadata log, remove the file", path.display())]
     PartitionMetadataInvalid {
-        /// The file.
         path: PathBuf,
-        /// What is wrong.
         #[source]
         cause: PartitionMetadataError,
     },

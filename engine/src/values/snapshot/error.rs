@@ -14,33 +14,22 @@ use std::sync::Arc;
 /// Why a snapshot was not read, written, or received from the leader.
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
+#[allow(missing_docs, reason = "the messages describe the plain fields")]
 pub enum SnapshotError {
     // Reading.
     /// The log has no snapshot with this id, or has it no longer.
     #[error("snapshot {id} does not exist")]
-    Unknown {
-        /// The id asked for.
-        id: SnapshotId,
-    },
+    Unknown { id: SnapshotId },
     /// The file is damaged or incomplete, or only a newer build can read it.
     #[error("cannot use snapshot {}; if it is damaged, use an older one or fetch it again", path.display())]
     Invalid {
-        /// The file.
         path: PathBuf,
-        /// What is wrong with it.
         #[source]
         fault: SnapshotFault,
     },
     /// The position is not inside the file.
     #[error("position {position} is outside snapshot {id}, which has {len} bytes")]
-    PositionOutOfRange {
-        /// The snapshot.
-        id: SnapshotId,
-        /// The position asked for.
-        position: u64,
-        /// Length of the file.
-        len: u64,
-    },
+    PositionOutOfRange { id: SnapshotId, position: u64, len: u64 },
     /// The log was closed before or during a read.
     #[error("the log was closed while the snapshot was read")]
     ClosedDuringRead,
@@ -48,36 +37,18 @@ pub enum SnapshotError {
     // Writing. No file of the snapshot is left, except after `Records`.
     /// A snapshot with this id exists. Published snapshots are never replaced.
     #[error("snapshot {id} already exists")]
-    AlreadyKnown {
-        /// The id asked for.
-        id: SnapshotId,
-    },
+    AlreadyKnown { id: SnapshotId },
     /// A newer snapshot exists, possibly published while this one was written. This one is not needed.
     #[error(
         "snapshot {id} is older than snapshot {newest}, which exists; write one with a higher end offset"
     )]
-    Outdated {
-        /// The id asked for.
-        id: SnapshotId,
-        /// The newest snapshot.
-        newest: SnapshotId,
-    },
+    Outdated { id: SnapshotId, newest: SnapshotId },
     /// The log does not contain the records before the end of the snapshot.
     #[error("snapshot {id} does not end above the log start offset {log_start}")]
-    BelowLogStart {
-        /// The id asked for.
-        id: SnapshotId,
-        /// The log start offset.
-        log_start: Offset,
-    },
+    BelowLogStart { id: SnapshotId, log_start: Offset },
     /// Some of its records are not committed.
     #[error("snapshot {id} ends above the high watermark {high_watermark}")]
-    AboveHighWatermark {
-        /// The id asked for.
-        id: SnapshotId,
-        /// The high watermark.
-        high_watermark: Offset,
-    },
+    AboveHighWatermark { id: SnapshotId, high_watermark: Offset },
     /// The record before its end has another epoch in this log.
     #[error("the last record before the end of snapshot {id} has epoch {found}")]
     WrongEpoch {
@@ -106,18 +77,14 @@ pub enum SnapshotError {
     /// The log could not be read to check the id.
     #[error("cannot read the log before the end of snapshot {id}")]
     Read {
-        /// The id asked for.
         id: SnapshotId,
-        /// Why.
         #[source]
         cause: Arc<EngineError>,
     },
     /// The voters or the kraft.version at the end of the snapshot are not known.
     #[error("cannot find the voters at the end of snapshot {id}")]
     Voters {
-        /// The id asked for.
         id: SnapshotId,
-        /// Why.
         #[source]
         cause: ControlFault,
     },
@@ -139,9 +106,7 @@ pub enum SnapshotError {
     /// The file was not the same when it was read again.
     #[error("snapshot {id} was damaged while it was written, and was removed; check the disk and the memory")]
     Damaged {
-        /// The id.
         id: SnapshotId,
-        /// What is wrong with the file.
         #[source]
         fault: SnapshotFault,
     },
@@ -161,24 +126,15 @@ pub enum SnapshotError {
     #[error(
         "the records of snapshot {id} begin a transaction and do not end it; write it again without the records of that transaction"
     )]
-    UnfinishedTransaction {
-        /// The id asked for.
-        id: SnapshotId,
-    },
+    UnfinishedTransaction { id: SnapshotId },
     /// The log has a metadata.version, but the snapshot has none.
     #[error(
         "snapshot {id} lacks the FeatureLevelRecord for metadata.version, so Kafka would take the cluster for a new one; write it again with the complete state"
     )]
-    NoMetadataVersion {
-        /// The id asked for.
-        id: SnapshotId,
-    },
+    NoMetadataVersion { id: SnapshotId },
     /// The log has a ClusterIdRecord, but the snapshot has none.
     #[error("snapshot {id} lacks the ClusterIdRecord of the log; write it again with the complete state")]
-    NoClusterId {
-        /// The id asked for.
-        id: SnapshotId,
-    },
+    NoClusterId { id: SnapshotId },
     /// In a log that [is alone](crate::MetadataLog::open_alone), it has no records, and would replace a snapshot that has some, or that is
     /// still written.
     #[error(
@@ -195,16 +151,10 @@ pub enum SnapshotError {
     // Receiving. The log and all other snapshots are unchanged.
     /// No leader offers a snapshot with this id.
     #[error("no leader has a snapshot that ends at offset {} in epoch {}; fetch again", id.end_offset, id.epoch)]
-    InvalidId {
-        /// The id given.
-        id: SnapshotId,
-    },
+    InvalidId { id: SnapshotId },
     /// This log leads an epoch. A leader has all committed records.
     #[error("this log leads epoch {epoch} and takes no snapshot from another node")]
-    IsLeader {
-        /// The epoch that this log leads.
-        epoch: Epoch,
-    },
+    IsLeader { epoch: Epoch },
     /// This node does not follow the leader of this epoch, or not any more.
     #[error(
         "the snapshot comes from the leader of epoch {epoch}, but this node has stored {}; fetch it from the leader that this node follows",
@@ -232,12 +182,7 @@ pub enum SnapshotError {
     #[error(
         "snapshot {id} would replace the log, but everything below {committed} is committed; check that the leader belongs to this cluster"
     )]
-    Committed {
-        /// The snapshot.
-        id: SnapshotId,
-        /// Everything below is committed.
-        committed: Offset,
-    },
+    Committed { id: SnapshotId, committed: Offset },
     /// The log has the records of the snapshot, in other batches than the leader.
     #[error(
         "snapshot {id} ends inside the batch at offset {batch} of this log; check that the leader belongs to this cluster"
