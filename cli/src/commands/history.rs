@@ -113,12 +113,12 @@ pub(crate) fn run(args: &HistoryArgs, out: &mut Output) -> Result<Exit, Failure>
         return Err(Failure::usage("--since is after --until; exchange them"));
     }
 
-    let mut options = ChangeOptions::default();
-    options.since = args.since.map(Into::into);
-    options.until = or_end(args.until());
-    options.compares_partitions = args.selection.has_kind(Kind::Leader);
-    options.threads = args.threads.count();
-    let mut reader = ChangeReader::new(options);
+    let mut reader = ChangeReader::new(ChangeOptions {
+        since: args.since.map(Into::into),
+        until: or_end(args.until()),
+        compares_partitions: args.selection.has_kind(Kind::Leader),
+        threads: args.threads.count(),
+    });
 
     let narrator = Narrator::new(args.selection.clone(), args.secrets.get());
     let mut teller = Teller { args, narrator, out, doubts: 0, untold_begin: None };

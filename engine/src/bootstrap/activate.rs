@@ -207,7 +207,7 @@ impl MetadataLog {
 
         // A snapshot without a metadata.version has replaced the first records.
         if self.start_offset() > Offset::ZERO && replayed.end() >= self.end_offset() {
-            return Err(BootstrapError::NoMetadataVersion.into());
+            return Err(BootstrapError::NoMetadataVersion);
         }
 
         // The log has little more than the records of interrupted activations.
@@ -239,7 +239,7 @@ impl MetadataLog {
             let batch = match batches.next().await {
                 Ok(Some(batch)) => batch,
                 Ok(None) => break Ok(end),
-                Err(error) => break Err(error.into()),
+                Err(error) => break Err(error),
             };
             let ticket = match self.append_records_if(leader, batch.iter(), only_after(end)).await {
                 Ok(ticket) => ticket,

@@ -237,7 +237,7 @@ impl BulkLane {
             Err(SnapshotError::Damaged { id, fault }) => {
                 Err(SnapshotError::ReceivedDamaged { id, leader, fault })
             }
-            Err(error) => Err(error.into()),
+            Err(error) => Err(error),
         };
         match &stored {
             Err(error) if !matches!(error, SnapshotError::Fenced(_)) => self.discard(writer).await,

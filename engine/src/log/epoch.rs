@@ -34,7 +34,7 @@ impl MetadataLog {
         leader: &Voter,
         granting: &[NodeId],
     ) -> Result<Ticket, ElectionError> {
-        self.shared().check_open().map_err(ElectionError::from)?;
+        self.shared().check_open()?;
         let given = NodeId(leader.id);
         if let Some(own) = self.own_id_if_not(given) {
             return Err(ElectionError::OtherNode { given, own });
@@ -42,18 +42,15 @@ impl MetadataLog {
 
         // Also checked before anything is recorded: a node that may not lead must stay able to vote, and to follow the real leader.
         self.check_epoch_is_free(epoch)?;
-        self.shared()
-            .log_state
-            .with(|state| state.control().epoch_start(leader).map(drop))
-            .map_err(ElectionError::from)?;
+        self.shared().log_state.with(|state| state.control().epoch_start(leader).map(drop))?;
         self.change_vote(epoch, VoteChange::Lead(given)).await.map(drop)?;
 
         // The lane would refuse it, too. But until then, this log would refuse the older records that its new leader sends.
         if self.has_passed(epoch) {
-            return Err(ElectionError::Ended { given: epoch }.into());
+            return Err(ElectionError::Ended { given: epoch });
         }
         self.initialize_leader_epoch(epoch).await?;
-        Ok(self.append_leader_change(epoch, leader, granting)?)
+        self.append_leader_change(epoch, leader, granting)
     }
 
     fn own_id_if_not(&self, given: NodeId) -> Option<NodeId> {

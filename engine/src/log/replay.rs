@@ -506,9 +506,7 @@ impl Replay {
             // log.
             Ok(_) => {}
             Err(LogError::OutOfRange { start, .. }) if next < start => return Ok(None),
-            Err(LogError::Closed) => return Err(LogError::Closed),
-            Err(LogError::Fenced(fenced)) => return Err(fenced.into()),
-            Err(error) => return Err(error.into()),
+            Err(error) => return Err(error),
         }
         let is_complete = shared.fenced().is_none() || next >= before.high_watermark;
         if is_complete && self.caught_up != Some(next) {

@@ -178,37 +178,18 @@ impl Node {
     /// # Cancel safety
     /// A write that has begun continues, and the next start in this process waits for it.
     pub async fn start_with(config: NodeConfig, options: StartOptions) -> Result<Node, StartError> {
-        if let Some((rt, backend)) = options.runtime.clone() {
-            return Node::start_in(config, options, rt, backend, |dir| Ok(dir.to_path_buf())).await;
-        }
+        let has_own_runtime = options.runtime.is_some();
+        let (rt, backend) = match options.runtime {
+            Some(runtime) => runtime,
+            None => {
+                // The start may have to create the directory.
+                let dir = config.metadata_dir().to_path_buf();
+                let existing =
+                    move || dir.ancestors().find(|dir| dir.exists()).unwrap_or(Path::new(".")).to_path_buf();
+                open_rt(options.executor.as_ref(), unblock(existing).await, options.backend).await?
+            }
+        };
 
-        // The start may have to create the directory.
-        let dir = config.metadata_dir().to_path_buf();
-        let existing =
-            unblock(move || dir.ancestors().find(|dir| dir.exists()).unwrap_or(Path::new(".")).to_path_buf())
-                .await;
-
-        let (rt, backend) =
-            open_rt(options.executor.as_ref(), existing, options.backend).await.map_err(StartError::Dir)?;
-        Node::start_in(config, options, rt, backend, real_path).await
-    }
-
-    /// Like [`start`](Node::start), but blocks this thread.
-    ///
-    /// # Errors
-    /// See [`start_with`](Node::start_with).
-    pub fn start_blocking(config: NodeConfig) -> Result<Node, StartError> {
-        kraftlog_io::rt::block_on(Node::start(config))
-    }
-
-    /// `resolve` returns the path under which the log uses the metadata directory.
-    async fn start_in(
-        config: NodeConfig,
-        options: StartOptions,
-        rt: Arc<dyn Rt>,
-        backend: BackendReport,
-        resolve: fn(&Path) -> Result<PathBuf, OpenError>,
-    ) -> Result<Node, StartError> {
         for error in fetch_limits::ignored(config.settings()) {
             tracing::warn!(target: target!(), "{error}; the node ignores this setting");
         }
@@ -220,7 +201,7 @@ impl Node {
         let plan = start.prepare().await?;
 
         let dir = start.config.metadata_dir().to_path_buf();
-        let dir = unblock(move || resolve(&dir)).await?;
+        let dir = if has_own_runtime { dir } else { unblock(move || real_path(&dir)).await? };
         let metadata_dir = MetadataDir::with_rt(&dir, Arc::clone(&start.rt), backend).await?;
         let (locking, metadata_lock) = (start.clone(), Arc::clone(metadata_dir.inner()));
         let (locks, offline) = unblock(move || locking.lock_data_dirs(&plan, metadata_lock)).await?;
@@ -234,6 +215,14 @@ impl Node {
         let id_for_log = Arc::clone(&metadata_dir.inner().learned_cluster_id);
         let files = unblock(move || IdentityFiles::new(started, &dir, id_for_log, rt, locks)).await;
         Ok(Node { config, identity, files, metadata_dir })
+    }
+
+    /// Like [`start`](Node::start), but blocks this thread.
+    ///
+    /// # Errors
+    /// See [`start_with`](Node::start_with).
+    pub fn start_blocking(config: NodeConfig) -> Result<Node, StartError> {
+        kraftlog_io::rt::block_on(Node::start(config))
     }
 
     /// Returns the identity of this node.

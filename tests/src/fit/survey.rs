@@ -53,8 +53,7 @@ fn survey(id: i32, broker: &Broker, version: MetadataVersion) -> Survey {
     (survey.version, survey.node_id) = (Survey::VERSION, id);
     survey.settings.offsets.partitions = OFFSETS_PARTITIONS;
     for directory in 0..DIRECTORIES {
-        let mut dir = SurveyedDir::default();
-        dir.path = path(directory);
+        let mut dir = SurveyedDir { path: path(directory), ..SurveyedDir::default() };
         dir.directory_id =
             if version.has_directory_assignment() { directory_id(id, directory) } else { Uuid::ZERO };
         dir.clean_stop = broker.stop == Some(Stop::Clean);

@@ -155,11 +155,11 @@ impl RevertArgs {
     }
 
     pub(crate) fn accepted(&self) -> Risks {
-        let mut risks = Risks::default();
-        risks.removes_config = self.remove_configs || self.end_suspension;
-        risks.removes_acl = self.remove_acls;
-        risks.deletes_records = self.allow_record_loss || self.end_suspension;
-        risks
+        Risks {
+            removes_config: self.remove_configs || self.end_suspension,
+            removes_acl: self.remove_acls,
+            deletes_records: self.allow_record_loss || self.end_suspension,
+        }
     }
 
     pub(crate) fn destination(&self) -> Destination<'_> {

@@ -130,13 +130,13 @@ pub(super) fn print(
 
 /// What the end of a suspension leaves out.
 pub(super) fn print_ending(ending: &Ending, out: &mut Output) -> Result<(), Failure> {
-    let skipped = ending.skipped.iter().filter_map(|skipped| match skipped {
-        Skipped::MissingTopic(topic) => Some((&MISSING_TOPICS, Name(topic).to_string())),
+    let skipped = ending.skipped.iter().map(|skipped| match skipped {
+        Skipped::MissingTopic(topic) => (&MISSING_TOPICS, Name(topic).to_string()),
         Skipped::ChangedSetting(topic, key) => {
-            Some((&NOT_SUSPENDED, format!("{} of topic {}", Name(key), Name(topic))))
+            (&NOT_SUSPENDED, format!("{} of topic {}", Name(key), Name(topic)))
         }
         Skipped::LimitOfOtherPolicy(topic, key) => {
-            Some((&OTHER_POLICY, format!("{} of topic {}", Name(key), Name(topic))))
+            (&OTHER_POLICY, format!("{} of topic {}", Name(key), Name(topic)))
         }
     });
     let suspended =

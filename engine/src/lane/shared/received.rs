@@ -73,7 +73,7 @@ pub(crate) fn check_received(
 fn belongs(state: &LogState, id: SnapshotId) -> Result<Belongs, SnapshotError> {
     let known = state.snapshots();
     if known.len_of(id).is_some() {
-        return Err(SnapshotError::AlreadyKnown { id }.into());
+        return Err(SnapshotError::AlreadyKnown { id });
     }
     let (ends, last_epoch) = (state.ends(), state.last_written_epoch());
     if !is_ahead(id, last_epoch, ends.end) {
@@ -94,7 +94,7 @@ fn belongs(state: &LogState, id: SnapshotId) -> Result<Belongs, SnapshotError> {
     }
     // Open completes the replacement only with the newest snapshot.
     match known.latest().filter(|newest| *newest > id) {
-        Some(newest) => Err(SnapshotError::Outdated { id, newest }.into()),
+        Some(newest) => Err(SnapshotError::Outdated { id, newest }),
         None => Ok(Belongs::AheadOfLog),
     }
 }
