@@ -1,7 +1,7 @@
 //! The log without the rules of a quorum, for a program with records or a consensus of its own.
 //!
 //! Begin with [`MetadataLog`]. Its page names the usual call of each job, and the rules that your consensus must keep. Most
-//! programs use a [`Member`](crate::Member) instead, which keeps these rules for them. They need this module only for the
+//! programs use a [`Member`](crate::Member) instead, which keeps these rules for them. With it, you need this module only for the
 //! details of an [`OpenReport`](crate::OpenReport), or of the error inside an [`EngineError`](crate::EngineError).
 //!
 //! | operation | it takes or returns | its errors |

@@ -24,6 +24,7 @@ convert!(|error| error.kind() =>
     crate::format::FormatError,
     crate::loader::LoadError,
     crate::node::StartError,
+    crate::quorum::QuorumError,
     crate::snapshot::SnapshotError,
 );
 convert!(|_| ErrorKind::Invalid =>

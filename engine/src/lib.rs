@@ -1,6 +1,6 @@
 //! The engine of kraftlog: identity, log, snapshots, and vote of a KRaft node, in the files of Apache Kafka 4.x.
 //!
-//! Choose one of three ways in. Each has a short program below.
+//! Choose one of three entry points. Each has a short program below.
 //!
 //! | you have | use | the engine does |
 //! | --- | --- | --- |

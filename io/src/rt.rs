@@ -43,8 +43,8 @@ pub trait Rt: Send + Sync {
     ///
     /// If the lane drops a write or another change that has begun, later ones may overtake it.
     ///
-    /// The default calls [`spawn_lane`](Rt::spawn_lane), whose disk must then work on every thread. A runtime that wraps another one must forward this, or the
-    /// log does not use io_uring.
+    /// The default calls [`spawn_lane`](Rt::spawn_lane), whose disk must then work on every thread. A runtime that wraps
+    /// another one must forward this, or the log gets no ring of its own.
     ///
     /// # Errors
     /// Those of [`spawn_lane`](Rt::spawn_lane).

@@ -30,7 +30,7 @@ pub(crate) enum Offer {
 
 #[derive(Clone, Copy)]
 struct Polled {
-    place: RunsOn,
+    runs_on: RunsOn,
     offer: Offer,
     /// Identifies the waker of the whole lane.
     waker: *const (),
@@ -50,12 +50,12 @@ thread_local! {
 /// `None` unless the caller is a lane that has two places.
 #[inline]
 pub(crate) fn current() -> Option<RunsOn> {
-    POLLED.get().map(|polled| polled.place)
+    POLLED.get().map(|polled| polled.runs_on)
 }
 
 /// Polls a lane. Also returns true if it must be polled at its other place next.
 pub(crate) fn poll_at(
-    place: RunsOn,
+    runs_on: RunsOn,
     offer: Offer,
     lane: Pin<&mut dyn Future<Output = ()>>,
     context: &mut Context<'_>,
@@ -68,7 +68,7 @@ pub(crate) fn poll_at(
         }
     }
 
-    let polled = Polled { place, offer, waker: context.waker().data(), wants_to_move: false };
+    let polled = Polled { runs_on, offer, waker: context.waker().data(), wants_to_move: false };
     let _outer = Restore(POLLED.replace(Some(polled)));
     (lane.poll(context), POLLED.get().is_some_and(|polled| polled.wants_to_move))
 }
@@ -101,7 +101,7 @@ fn move_to_task_if(is_enough: impl Fn(Offer) -> bool) -> impl Future<Output = ()
             context.waker().wake_by_ref();
             Poll::Pending
         }
-        Some(polled) if is_enough(polled.offer) != (polled.place == RunsOn::Task) => {
+        Some(polled) if is_enough(polled.offer) != (polled.runs_on == RunsOn::Task) => {
             POLLED.set(Some(Polled { wants_to_move: true, ..polled }));
             // In a set of futures, only those that were woken are polled again. The task itself must not be woken: it would go to
             // the end of its executor's queue, where the return of the lane cannot advance it.

@@ -84,7 +84,7 @@ impl MetadataLog {
     /// It works on a full disk, too: the log keeps 1 MiB for that, and for a snapshot of yours.
     ///
     /// If you keep a state in [snapshots](Self::create_snapshot), this frees only up to the newest one at or before `offset`, also while you
-    /// write your first one. Otherwise an empty snapshot takes the place of the records.
+    /// write your first one. Otherwise an empty snapshot takes the place of the records: **begin your first snapshot before your first call**.
     ///
     /// # Errors
     /// [`LogError::NotAlone`] for any other log. Those of [`read`](Self::read),

@@ -25,9 +25,6 @@ use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::metadata::ConfigRecord;
 use kraftlog_codecs::uuid::Uuid;
 use std::collections::VecDeque;
-
-/// `ConfigResource.Type.BROKER` in Kafka.
-const BROKER_RESOURCE: i8 = ConfigRecord::BROKER;
 /// The length of one read from the beginning of the log.
 const READ_BYTES_MAX: usize = 64 << 10;
 /// A bootstrap waits for the disk while more bytes than this are not durable. It is what one sync takes by default.
@@ -110,7 +107,7 @@ fn bootstrap_message(source: &BootstrapSource, summary: &Summary, open: Option<O
 }
 
 /// The record that aborts the open transaction, if there is one, and the message that Kafka logs.
-fn abort_open_transaction(replayed: &ReplayedState) -> Result<(Option<Vec<u8>>, String), BootstrapError> {
+fn plan_abort(replayed: &ReplayedState) -> Result<(Option<Vec<u8>>, String), BootstrapError> {
     let begin = "Performing controller activation.";
     let Some(offset) = replayed.open_transaction() else {
         return Ok((None, begin.to_owned()));
@@ -138,7 +135,7 @@ pub fn records_of_leader(bootstrap: &[Vec<u8>], min_insync_replicas: i32) -> Vec
 fn min_insync_replicas_record(min_insync_replicas: i32) -> Vec<u8> {
     let text = min_insync_replicas.to_string();
     let record = ConfigRecord {
-        resource_type: BROKER_RESOURCE,
+        resource_type: ConfigRecord::BROKER,
         resource_name: "",
         name: "min.insync.replicas",
         value: Some(&text),
@@ -194,7 +191,7 @@ impl MetadataLog {
         // A log that has a metadata.version does not need the files, which may be damaged.
         if replayed.metadata_version().is_some() {
             let end = self.check_replayed(replayed.end()).await?;
-            let (abort, message) = abort_open_transaction(replayed)?;
+            let (abort, message) = plan_abort(replayed)?;
 
             let end_offset = match abort {
                 None => self.check_may_append(leader, only_after(end)).map(|()| self.end_offset())?,
@@ -440,13 +437,10 @@ mod tests {
             version_record(33),
             EndTransactionRecord::default().into(),
         ]);
-        assert_eq!(
-            abort_open_transaction(&done).unwrap(),
-            (None, "Performing controller activation.".to_owned())
-        );
+        assert_eq!(plan_abort(&done).unwrap(), (None, "Performing controller activation.".to_owned()));
 
         let open = replay(&[version_record(33), BeginTransactionRecord::default().into()]);
-        let (abort, message) = abort_open_transaction(&open).unwrap();
+        let (abort, message) = plan_abort(&open).unwrap();
         assert_eq!(
             MetadataRecord::decode(&abort.unwrap()).unwrap().record.type_name(),
             Some("ABORT_TRANSACTION_RECORD")
@@ -457,7 +451,7 @@ mod tests {
         );
         let old = replay(&[version_record(10), BeginTransactionRecord::default().into()]);
         assert_eq!(
-            abort_open_transaction(&old).map_err(|e| e.to_string()),
+            plan_abort(&old).map_err(|e| e.to_string()),
             Err("Detected in-progress transaction at offset 4, but the metadata.version 3.5-IV1 does not support \
                  transactions. Cannot continue."
                 .to_owned())

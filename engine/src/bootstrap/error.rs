@@ -42,8 +42,8 @@ pub enum FileFault {
     Changed,
 }
 
-/// Why no bootstrap records were found, or why a leader has not become active. Such a leader must resign. If it has appended a part of the
-/// bootstrap records, the next leader aborts that part, and writes all again.
+/// Why bootstrap records were not found or not written, or why an upgrade was refused. If a leader has appended only a part of
+/// these records, the next one aborts that part, and writes all again.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the plain fields")]

@@ -173,11 +173,6 @@ impl Bootstrap {
     pub fn warning(&self) -> Option<&BootstrapWarning> {
         self.warning.as_ref()
     }
-
-    /// Returns the level of a feature, or 0 if the records do not have it.
-    pub fn feature_level(&self, name: &str) -> i16 {
-        feature_level(&self.records, name)
-    }
 }
 
 /// Bootstrap records that were checked, and left in their file.

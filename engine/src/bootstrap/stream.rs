@@ -27,7 +27,7 @@ impl Stream {
         added: Vec<Vec<u8>>,
         packer: Packer,
     ) -> Result<Stream, BootstrapError> {
-        // A sender has room for one batch of its own.
+        // This holds one item for each sender, so at most one batch waits.
         let (mut sender, receiver) = channel(0);
         rt.spawn_lane(
             "kraftlog-files",

@@ -107,7 +107,7 @@ impl Limits {
 ///
 /// # Errors
 /// [`BootstrapTooLarge`].
-pub fn bootstrap_writes(
+pub(crate) fn bootstrap_writes(
     records: &[Vec<u8>],
     version: MetadataVersion,
 ) -> Result<Vec<Vec<Vec<u8>>>, BootstrapTooLarge> {

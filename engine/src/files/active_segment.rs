@@ -171,7 +171,7 @@ impl ActiveSegment {
         Ok(lost.map(|position| ForeignChange::Content { position }).or(other_length))
     }
 
-    /// True if so many groups were written since the last look that the next one is due.
+    /// True if so many groups were written since the last check that the next one is due.
     pub(crate) fn needs_check(&self) -> bool {
         self.last_bytes.are_many()
     }

@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 const READ_BYTES_MAX: u64 = 8 << 10;
 const POSITIONS_MAX: usize = 256;
 
-/// How much a look at the segment compares.
+/// How much a check of the segment compares.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SegmentCheck {
     /// Name, length, and the last bytes.
@@ -79,7 +79,7 @@ impl ForeignChange {
     }
 }
 
-/// For each group since the last look, and for the one before, the position of its last byte that is not zero. Whatever cuts records off the
+/// For each group since the last check, and for the one before, the position of its last byte that is not zero. Whatever cuts records off the
 /// end of the segment takes one of these bytes with it, also if later groups follow.
 #[derive(Default)]
 pub(crate) struct LastBytes {
@@ -106,7 +106,7 @@ impl LastBytes {
         }
     }
 
-    /// True if it is time for a look, whatever the clock says.
+    /// True if it is time for a check, whatever the clock says.
     pub(crate) fn are_many(&self) -> bool {
         self.positions.len() >= POSITIONS_MAX
     }

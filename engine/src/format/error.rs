@@ -1,12 +1,13 @@
 //! Errors of a format.
 
-use super::voters::{BadEntry, VoterProblem};
 use crate::bootstrap::{BootstrapTooLarge, KafkaLimit};
 use crate::node::{IdentityError, LogDirError};
 use crate::scram::{BadArgument, ScramProblem};
 use crate::settings::ConfigError;
 use crate::values::error::{ErrorKind, backend_kind, io_kind, lock_kind};
+use crate::values::ids::NodeId;
 use kraftlog_codecs::features::MetadataVersion;
+use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::lock::LockError;
 use kraftlog_io::{BackendError, IoError};
 use std::path::PathBuf;
@@ -136,10 +137,43 @@ pub enum FormatError {
     LaneGone,
 }
 
-impl From<BadEntry> for FormatError {
-    fn from(entry: BadEntry) -> FormatError {
-        FormatError::InitialControllers { location: entry.location(), problem: entry.problem }
-    }
+/// The problem of an invalid list of initial controllers.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "the messages describe the variants")]
+pub enum VoterProblem {
+    #[error("No voters given.")]
+    Empty,
+    #[error("No @ found in dynamic voter string.")]
+    NoAt,
+    #[error("Failed to parse node id in dynamic voter string.")]
+    NodeId,
+    #[error("Invalid negative node id {id} in dynamic voter string.")]
+    NegativeNodeId { id: NodeId },
+    #[error("Node id {id} was specified more than once.")]
+    RepeatedNodeId { id: NodeId },
+    #[error("Hostname began with left bracket, but no right bracket was found.")]
+    OpenBracket,
+    #[error("Port section must start with a colon.")]
+    NoColonAfterBracket,
+    #[error("No colon following hostname could be found.")]
+    NoColonAfterHost,
+    #[error("No colon following port could be found.")]
+    NoColonAfterPort,
+    #[error("Empty hostname in dynamic voter string.")]
+    EmptyHost,
+    #[error("Invalid hostname in dynamic voter string.")]
+    BadHost,
+    #[error("Failed to parse port in dynamic voter string.")]
+    Port,
+    #[error("Invalid port {port} in dynamic voter string.")]
+    PortRange { port: i32 },
+    #[error("Failed to parse directory ID in dynamic voter string.")]
+    DirectoryId,
+    #[error("Reserved directory ID {id} in dynamic voter string.")]
+    ReservedDirectoryId { id: Uuid },
+    #[error("Directory ID {id} was specified for node {first} and node {second}.")]
+    RepeatedDirectoryId { id: Uuid, first: NodeId, second: NodeId },
 }
 
 impl From<BadArgument> for FormatError {

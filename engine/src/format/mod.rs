@@ -52,11 +52,11 @@ mod voters;
 mod warning;
 
 pub use crate::scram::ScramProblem;
-pub use error::FormatError;
+pub use error::{FormatError, VoterProblem};
 pub use execute::{FormatEvent, FormatFailure};
 pub use plan::{DirKind, FormatPlan, PlannedDir};
 pub use request::{FormatRequest, Layout, QuorumArgument};
-pub use voters::{InitialController, VoterProblem};
+pub use voters::InitialController;
 pub use warning::FormatWarning;
 
 use crate::sync::on_lane::on_lane;

@@ -6,9 +6,12 @@
 //! them: port 0, an empty host, an IPv6 address without brackets, a reserved directory id, and the same
 //! directory id for two nodes.
 
+use super::error::{FormatError, VoterProblem};
 use crate::values::ids::{Endpoint, NodeId};
 use kraftlog_codecs::uuid::Uuid;
 use std::fmt;
+
+const FORM: &str = "an entry is id@host:port:directory-id, with an IPv6 host in brackets";
 
 /// One entry of the list: a controller that is in the first voter set.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,7 +28,7 @@ pub struct InitialController {
 
 /// The invalid part of an entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum EntryPart {
+enum EntryPart {
     NodeId,
     Host,
     Port,
@@ -45,84 +48,22 @@ impl fmt::Display for EntryPart {
     }
 }
 
-/// An invalid list. `Display` is Kafka's message. [`location`](Self::location) returns the place of the error.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{problem}")]
-pub(crate) struct BadEntry {
-    /// The number of the entry, from 1. 0 if the error is about the complete list.
-    pub(crate) entry: usize,
-    /// The text of the entry.
-    pub(crate) text: String,
-    /// The invalid part.
-    pub(crate) part: EntryPart,
-    /// The problem.
-    pub(crate) problem: VoterProblem,
-}
-
-impl BadEntry {
-    /// Returns the place in the list, and the form of an entry.
-    pub(crate) fn location(&self) -> String {
-        const FORM: &str = "an entry is id@host:port:directory-id, with an IPv6 host in brackets";
-        if self.entry == 0 {
-            return FORM.to_owned();
-        }
-        format!(
-            "entry {} of --initial-controllers, {}: \"{}\"; {FORM}",
-            self.entry,
-            self.part,
-            self.text.escape_debug()
-        )
-    }
-}
-
-/// The problem of an invalid list of initial controllers.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-#[allow(missing_docs, reason = "the messages describe the variants")]
-pub enum VoterProblem {
-    #[error("No voters given.")]
-    Empty,
-    #[error("No @ found in dynamic voter string.")]
-    NoAt,
-    #[error("Failed to parse node id in dynamic voter string.")]
-    NodeId,
-    #[error("Invalid negative node id {id} in dynamic voter string.")]
-    NegativeNodeId { id: NodeId },
-    #[error("Node id {id} was specified more than once.")]
-    RepeatedNodeId { id: NodeId },
-    #[error("Hostname began with left bracket, but no right bracket was found.")]
-    OpenBracket,
-    #[error("Port section must start with a colon.")]
-    NoColonAfterBracket,
-    #[error("No colon following hostname could be found.")]
-    NoColonAfterHost,
-    #[error("No colon following port could be found.")]
-    NoColonAfterPort,
-    #[error("Empty hostname in dynamic voter string.")]
-    EmptyHost,
-    #[error("Invalid hostname in dynamic voter string.")]
-    BadHost,
-    #[error("Failed to parse port in dynamic voter string.")]
-    Port,
-    #[error("Invalid port {port} in dynamic voter string.")]
-    PortRange { port: i32 },
-    #[error("Failed to parse directory ID in dynamic voter string.")]
-    DirectoryId,
-    #[error("Reserved directory ID {id} in dynamic voter string.")]
-    ReservedDirectoryId { id: Uuid },
-    #[error("Directory ID {id} was specified for node {first} and node {second}.")]
-    RepeatedDirectoryId { id: Uuid, first: NodeId, second: NodeId },
-}
-
 /// Parses the list. The order does not change.
 ///
 /// # Errors
 /// The first invalid entry.
-pub(crate) fn parse_initial_controllers(list: &str) -> Result<Vec<InitialController>, BadEntry> {
+pub(crate) fn parse_initial_controllers(list: &str) -> Result<Vec<InitialController>, FormatError> {
     let mut controllers: Vec<InitialController> = Vec::new();
     let entries = list.split(',').map(str::trim).filter(|text| !text.is_empty());
     for (index, text) in entries.enumerate() {
-        let fail = |(part, problem)| BadEntry { entry: index + 1, text: text.to_owned(), part, problem };
+        let fail = |(part, problem): (EntryPart, _)| {
+            let location = format!(
+                "entry {} of --initial-controllers, {part}: \"{}\"; {FORM}",
+                index + 1,
+                text.escape_debug()
+            );
+            FormatError::InitialControllers { problem, location }
+        };
         let controller = entry(text).map_err(fail)?;
         for other in &controllers {
             if other.id == controller.id {
@@ -140,11 +81,9 @@ pub(crate) fn parse_initial_controllers(list: &str) -> Result<Vec<InitialControl
         controllers.push(controller);
     }
     if controllers.is_empty() {
-        return Err(BadEntry {
-            entry: 0,
-            text: String::new(),
-            part: EntryPart::Form,
+        return Err(FormatError::InitialControllers {
             problem: VoterProblem::Empty,
+            location: FORM.to_owned(),
         });
     }
     Ok(controllers)
@@ -238,7 +177,7 @@ mod tests {
     const A: &str = "Y0_TxaqAQb2tTuW2MXphaA";
     const B: &str = "FNu1jmuxSF2vc8q95hCkCQ";
 
-    fn parse(list: &str) -> Result<Vec<InitialController>, BadEntry> {
+    fn parse(list: &str) -> Result<Vec<InitialController>, FormatError> {
         parse_initial_controllers(&list.replace("$a", A).replace("$b", B))
     }
 
@@ -303,13 +242,17 @@ mod tests {
                 EntryPart::DirectoryId,
                 "Reserved directory ID AAAAAAAAAAAAAAAAAAAAAA in dynamic voter string.",
             ),
-            (",", 0, EntryPart::Form, "No voters given."),
             ("x@h:1:$a", 1, EntryPart::NodeId, "Failed to parse node id in dynamic voter string."),
             ("1@h:1:$a,2", 2, EntryPart::Form, "No @ found in dynamic voter string."),
         ] {
             let error = parse(list).err().unwrap_or_else(|| panic!("{list} was accepted"));
-            assert_eq!((error.entry, error.part, error.to_string().as_str()), (entry, part, text), "{list}");
+            assert_eq!(error.to_string(), text, "{list}");
+            assert!(
+                error.details()[0].starts_with(&format!("entry {entry} of --initial-controllers, {part}:")),
+                "{list}"
+            );
         }
+        assert_eq!(parse(",").unwrap_err().to_string(), "No voters given.");
     }
 
     #[test]

@@ -75,7 +75,7 @@ pub use crate::settings::saved_text::{SavedText, read_text};
 pub use crate::bootstrap::activate::records_of_leader;
 pub use crate::bootstrap::kafka_split::check_kafka_limits;
 pub use crate::bootstrap::upgrade::metadata_version_upgrade;
-pub use crate::bootstrap::writes::{WRITE_RECORDS_MAX, bootstrap_writes};
+pub use crate::bootstrap::writes::WRITE_RECORDS_MAX;
 pub use crate::format::checkpoint::{CheckpointTimes, zero_checkpoint};
 pub use crate::format::levels::ReleaseVersion;
 pub use crate::format::options::first_records;

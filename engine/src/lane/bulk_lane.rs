@@ -111,7 +111,7 @@ impl BulkLane {
     async fn create(&mut self, writer: WriterId, id: SnapshotId, span: Span) -> Result<(), SnapshotError> {
         self.check_fence()?;
         check_is_newer(&self.shared.snapshots, id)?;
-        self.disk.keep_dir(&self.shared.part_dir).await.map_err(SnapshotError::Io)?;
+        self.disk.keep_dir(&self.shared.part_dir).await?;
         self.space = 0;
         // Earlier commits do not say that the log is used now.
         let _ = self.shared.fastest_commit.take();
@@ -199,7 +199,7 @@ impl BulkLane {
             let reserved = if replaces_log { reserved.min(SMALL_FILES_BYTES) } else { reserved };
 
             let path = &self.shared.part_dir;
-            let free = self.disk.free_bytes(path).await.map_err(SnapshotError::Io)?;
+            let free = self.disk.free_bytes(path).await?;
             let given_back = covered.saturating_sub(len).min(free.saturating_sub(SMALL_FILES_BYTES));
             self.space = free.saturating_sub(reserved).max(given_back).min(SPACE_CHECKED_BYTES);
             if self.space < bytes {

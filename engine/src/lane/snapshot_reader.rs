@@ -24,7 +24,7 @@ use crate::values::snapshot::head::{Quorums, SnapshotHead};
 use futures_channel::mpsc::{Receiver, SendError, Sender, channel};
 use futures_util::{SinkExt, StreamExt};
 use kraftlog_codecs::batch::Batch;
-use kraftlog_io::{Disk, OpenHow, Rt};
+use kraftlog_io::{Disk, OpenHow};
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};

@@ -31,8 +31,7 @@
 //!
 //! The thread `kraftlog-loader` applies records, and `kraftlog-image` encodes a snapshot. Both use the handle of the log. Their own
 //! lock guards what is published, and they take no other lock while they hold it. Up to
-//! [`load_threads`](crate::LogConfig::load_threads) threads `kraftlog-snapshot-read` load a snapshot. `io/src/buf.rs` gives them
-//! their memory, and `io/src/heap.rs` returns it to the system.
+//! [`load_threads`](crate::LogConfig::load_threads) threads `kraftlog-snapshot-read` load a snapshot.
 
 mod demand;
 mod error;

@@ -238,8 +238,8 @@ impl MetadataLog {
         self.enqueue(permit, |tail| leader.push(tail, batch, allow))
     }
 
-    /// Queues one batch at the offset that the caller assigned, for callers that number records themselves and decide
-    /// themselves who may append: this call does not look at `quorum-state`. Offset and epoch of the batch are replaced.
+    /// Queues one batch at the offset that the caller assigned, as the adapter for Kafka's own Raft needs it. That caller decides
+    /// itself who may append: this call does not look at `quorum-state`. Offset and epoch of the batch are replaced.
     ///
     /// # Errors
     /// [`AppendError::Gap`] or [`AppendError::Overlap`] if `base` is not the log end (after all that is queued),

@@ -12,7 +12,7 @@ impl MetadataLog {
     /// Waits until everything queued before is done: durable, or failed with its own error.
     ///
     /// # Errors
-    /// [`LogError`].
+    /// [`LogError::Closed`] or [`LogError::Fenced`].
     ///
     /// # Cancel safety
     /// Dropping the future changes nothing.
@@ -29,7 +29,8 @@ impl MetadataLog {
     /// other processes, unless there are clones of its [`MetadataDir`](crate::bare_log::MetadataDir).
     ///
     /// # Errors
-    /// [`LogError`]; everything acknowledged is durable, unless another process has changed the files. A disk that is too full for the small files is not
+    /// [`LogError::NotTrimmed`], `Fenced`, or `Closed`.
+    /// The log is closed anyway, and everything acknowledged is durable, unless another process has changed the files. A disk that is too full for the small files is not
     /// an error: the report says that the log is not clean.
     ///
     /// # Cancel safety

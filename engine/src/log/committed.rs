@@ -7,7 +7,7 @@ use crate::values::outcome::log_error::LogError;
 
 impl MetadataLog {
     /// Everything below is known to be committed, and is never truncated. Unlike the [high watermark](MetadataLog::high_watermark), this
-    /// includes what the log has recorded before a restart.
+    /// includes what the log has recorded before a restart. It only limits truncations, and makes no record readable.
     pub fn committed_end(&self) -> Offset {
         self.shared().log_state.with(|state| state.lowest_end())
     }
@@ -17,7 +17,7 @@ impl MetadataLog {
     /// It is durable on return, unless the file could not be written, for example on a full disk. Then the log tries again at its usual time.
     ///
     /// # Errors
-    /// [`LogError`].
+    /// [`LogError::Closed`] or [`LogError::Fenced`].
     ///
     /// # Cancel safety
     /// It may be recorded anyway.

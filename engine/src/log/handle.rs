@@ -34,9 +34,9 @@ use std::sync::Arc;
 /// | append | [`append_records`](Self::append_records) | the same; a follower calls [`apply_fetch`](Self::apply_fetch) |
 /// | wait until it is durable | [`Ticket::durable`](crate::bare_log::Ticket::durable) | the same |
 /// | commit | | [`update_high_watermark`](Self::update_high_watermark); [`committed`](Self::committed) waits for it |
-/// | rebuild your state | [`replay`](Self::replay) | the same |
+/// | rebuild your state | [`replay`](Self::replay) | for Kafka's records, a [`Loader`](crate::loader::Loader), which also writes snapshots; else `replay` |
 /// | read from an offset | [`read`](Self::read) | for a follower, [`answer_fetch`](Self::answer_fetch) |
-/// | store your state | [`create_snapshot`](Self::create_snapshot) | the same |
+/// | store your state | [`create_snapshot`](Self::create_snapshot) | the same, if you have no `Loader` |
 /// | free space | [`free_before`](Self::free_before) | the log [cleans](Self::clean) itself behind its snapshots |
 ///
 /// Most other methods are steps of these, with the names of Kafka's interface `RaftLog`. They are for a port of Kafka's Raft.
@@ -63,8 +63,8 @@ use std::sync::Arc;
 /// # With a consensus of your own
 ///
 /// Start a [`Node`](crate::node::Node), which locks the directories and checks their identity, and call its
-/// [`open_log`](crate::node::Node::open_log). That log checks the order of the calls: it refuses an append
-/// before `become_leader` or `follow`, and an epoch that begins before its vote is recorded.
+/// [`open_log`](crate::node::Node::open_log). That log refuses an append before `become_leader` or `follow`, and an epoch that begins before
+/// its vote is recorded. It cannot check a majority, and does not wait for `activate`.
 /// In the repository, `engine/examples/leader.rs` is a complete program, from the format to a restart.
 ///
 /// Without a runtime, give each future to [`block_on`](crate::io::rt::block_on), or call its twin that ends with `_blocking`, if it
@@ -149,6 +149,8 @@ use std::sync::Arc;
 /// an older one.
 ///
 /// ## Snapshots without a loader
+///
+/// A [`Loader`](crate::loader::Loader) does these steps for an `Image`. With a state of your own:
 ///
 /// 1. Apply each step of a [`replay`](Self::replay) to your state, and to a [`ReplayedState`](crate::bootstrap::ReplayedState), which `activate` needs.
 /// 2. At `Replayed::CaughtUp(id)`, ask [`snapshot_due`](Self::snapshot_due), and call [`create_snapshot`](Self::create_snapshot) with that id.
@@ -260,7 +262,7 @@ impl MetadataLog {
     }
 
     /// Everything below is committed, as far as [`update_high_watermark`](MetadataLog::update_high_watermark) was told.
-    /// After open it is the end of the newest snapshot, or else the log start. In a log that
+    /// Reads and replays go by it. After open it is the end of the newest snapshot, or else the log start. In a log that
     /// [is alone](MetadataLog::open_alone), it is the durable end.
     #[doc(alias("commit index"))]
     pub fn high_watermark(&self) -> Offset {
@@ -302,7 +304,7 @@ impl MetadataLog {
     /// caller. So a leader answers its client only if it still leads the epoch of the append.
     ///
     /// # Errors
-    /// [`LogError`].
+    /// [`LogError::Closed`] or [`LogError::Fenced`].
     ///
     /// # Cancel safety
     /// Dropping the future changes nothing.

@@ -64,10 +64,10 @@ impl MetadataLog {
         self.shared().log_queue.with(|order, _| order.next)
     }
 
-    /// Unlike a share that must fit, this one does not depend on its size. So small appends cannot keep a
+    /// Unlike a permit that must fit, this one does not depend on its size. So small appends cannot keep a
     /// large one out.
     ///
-    /// The lane gives shares back a moment after their records are durable. So the queue can still look full
+    /// The lane gives permits back a moment after their records are durable. So the queue can still look full
     /// when the leader has room again.
     pub(crate) fn take_permit_unless_full(
         &self,

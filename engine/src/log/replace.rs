@@ -17,7 +17,8 @@ impl MetadataLog {
     /// for a snapshot that another program has put into the directory.
     ///
     /// # Errors
-    /// [`LogError`]. The complete snapshot is verified before anything is removed.
+    /// [`LogError::DamagedSnapshot`], `SnapshotDoesNotFit`, and those of [`truncate_to`](MetadataLog::truncate_to).
+    /// The complete snapshot is verified before anything is removed.
     ///
     /// # Cancel safety
     /// The log may be replaced anyway.

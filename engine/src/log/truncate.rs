@@ -15,7 +15,7 @@ impl MetadataLog {
     /// [`AppendError::Truncated`](crate::bare_log::AppendError::Truncated).
     ///
     /// # Errors
-    /// [`LogError`].
+    /// [`LogError::Committed`], `IsLeader`, `Damaged`, and `NotTruncated` leave the log unchanged. After `Fenced`, the next open finds its end.
     ///
     /// # Cancel safety
     /// The log may be truncated anyway.

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 /// Anybody can send a fetch. With this many entries, a new observer still gets its answer, but no entry.
 const REPLICAS_MAX: usize = 4096;
-/// The limit for the [shares](Replicas::observer_bytes) of all observers.
+/// The limit for the [permits](Replicas::observer_bytes) of all observers.
 const OBSERVER_BYTES_MAX: usize = 64 << 20;
 /// A voter that restarts can fetch during two announcements that fail.
 const ANNOUNCEMENTS_UNTIL_WARNING: u32 = 3;
@@ -28,8 +28,8 @@ pub(crate) struct Replicas {
     fetches: u64,
     /// The voters are about to get directory ids; see [`Replicas::follow_upgrade`].
     is_upgrading: bool,
-    /// A large answer to an observer has a permit of it. The leader cannot see when that answer has arrived. So the
-    /// share ends when that observer tells so, when it is silent, or when the budget is [full](Replicas::free_a_permit).
+    /// A large answer to an observer holds a permit from this semaphore. The leader cannot see when that answer has arrived. So the
+    /// permit ends when that observer tells so, when it is silent, or when [none is left](Replicas::free_a_permit).
     pub(crate) observer_bytes: Arc<Semaphore>,
     /// They are here because they end with the leadership.
     pub(super) commit_times: CommitTimes,
@@ -113,7 +113,6 @@ struct Progress {
     /// The directory that fetches for this voter. `None` after a whole check without a fetch.
     directory_id: Option<Uuid>,
     has_fetched_since_check: bool,
-    has_fetched_since_announcement: bool,
     /// It has confirmed the reads up to this number.
     confirmed_read: u64,
     /// The snapshot that the leader checks before this replica gets its first part.
@@ -213,7 +212,6 @@ impl Replicas {
         progress.new_since.take_if(|_| report.can_vote);
         progress.is_new &= !report.can_vote;
         progress.has_fetched_since_check = true;
-        progress.has_fetched_since_announcement = true;
     }
 
     /// Notes a fetch of an older epoch, such as a probe. It shows only that a known replica is alive, and whether
@@ -248,12 +246,12 @@ impl Replicas {
         (progress.answered_at, progress.permit) = (Some(at), permit.filter(|_| bytes > 0));
     }
 
-    /// The share of an observer that asks for the same bytes again.
+    /// The permit of an observer that asks for the same bytes again.
     pub(crate) fn take_permit(&mut self, replica: ReplicaKey) -> Option<Permit> {
         self.fetched.get_mut(&replica)?.permit.take()
     }
 
-    /// Ends the oldest shares until one more answer fits. So observers on slow links keep no other one waiting. If the
+    /// Ends the oldest permits until one more answer fits. So observers on slow links keep no other one waiting. If the
     /// link of the leader is the slow one, the bytes in transit grow only by that answer.
     pub(crate) fn free_a_permit(&mut self) {
         let mut holders =
@@ -439,16 +437,6 @@ impl Replicas {
         voters
             .filter(|voter| voter.names(self.leader) || self.fetched.get(voter).is_some_and(&counts))
             .count()
-    }
-
-    /// The other voters that have not fetched since the last call.
-    pub(crate) fn take_silent(&mut self, voters: &[ReplicaKey]) -> Vec<ReplicaKey> {
-        let mut has_fetched = |voter: &ReplicaKey| {
-            self.fetched
-                .get_mut(voter)
-                .is_some_and(|progress| std::mem::take(&mut progress.has_fetched_since_announcement))
-        };
-        voters.iter().copied().filter(|voter| !voter.names(self.leader) && !has_fetched(voter)).collect()
     }
 }
 

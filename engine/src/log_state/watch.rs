@@ -14,7 +14,7 @@ impl View for LogState {
 }
 
 impl Observed<LogState> {
-    /// As [`change`](Observed::change), if records are only appended, synced, or committed. A task that waits for a later commit sleeps on,
+    /// As [`change`](Observed::change), if records are only appended, synced, or committed. A task that waits for a later commit is not woken,
     /// unless the records bring a new epoch.
     pub(crate) fn progress(&self, change: impl FnOnce(&mut LogState)) {
         let is_other_epoch = self.change_quietly(|log_state| {

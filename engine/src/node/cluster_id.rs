@@ -30,8 +30,8 @@ pub struct ClusterId {
 #[derive(Default)]
 struct Shared {
     id: OnceLock<Arc<str>>,
-    /// It is closed when the id is set.
-    unknown: Observed<()>,
+    /// Its close wakes the tasks that wait for the id.
+    waiters: Observed<()>,
 }
 
 impl std::fmt::Debug for ClusterId {
@@ -59,14 +59,14 @@ impl ClusterId {
     /// # Cancel safety
     /// Dropping the future has no effect.
     pub async fn wait(&self) -> Arc<str> {
-        self.shared.unknown.closed().await;
+        self.shared.waiters.closed().await;
         self.get().expect("the id is set before the wait ends")
     }
 
     /// Sets the durable id and wakes all waiting tasks. A second call has no effect.
     pub(super) fn set(&self, id: &str) {
         self.shared.id.get_or_init(|| Arc::from(id));
-        self.shared.unknown.close();
+        self.shared.waiters.close();
     }
 }
 

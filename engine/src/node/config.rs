@@ -224,7 +224,7 @@ impl NodeConfig {
         dirs
     }
 
-    /// Returns `controller.listener.names` as configured. There is at least one, except for a [copy](NodeConfig::of_copy).
+    /// Returns `controller.listener.names` as configured. There is at least one, unless the node only keeps a copy of the log.
     pub fn controller_listener_names(&self) -> &[String] {
         &self.controller_listener_names
     }

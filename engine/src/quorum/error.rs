@@ -361,12 +361,6 @@ impl QuorumError {
     }
 }
 
-impl From<QuorumError> for EngineError {
-    fn from(error: QuorumError) -> EngineError {
-        EngineError::new(error.kind(), error)
-    }
-}
-
 fn advice(refusal: Refusal) -> &'static str {
     match refusal {
         Refusal::Unconfirmed => {

@@ -233,7 +233,7 @@ impl Member {
         self.inner.news.wait(find).await.expect("the news are never closed")
     }
 
-    /// Stores a newer epoch or a new leader that an answer names. Give it the answers to [announcements](super::Leadership::announcements);
+    /// Stores a newer epoch or a new leader that an answer names. It is for the answer to an announcement;
     /// a campaign and a follower do this themselves.
     ///
     /// # Errors

@@ -19,9 +19,12 @@
 //! socket of its own. Epoch, vote, voters, and offsets are those of the log.
 
 // It takes no lock of the log itself: the files `log/*_steps.rs` have the steps for that.
-// A leadership may call the log while it has locked its image, its checks, or the periods.
+// A leadership may call the log while it has locked its image, its checks, or its timeouts.
 
+// Rustdoc lists the methods of `Member` in the order of the modules.
 mod builder;
+mod run;
+
 mod cluster_id;
 mod contact;
 mod election;
@@ -34,7 +37,6 @@ mod messages;
 mod progress;
 #[cfg(feature = "metrics")]
 mod publish_metrics;
-mod run;
 mod suspicions;
 
 pub use crate::log_state::replicas::Replica;

@@ -19,7 +19,7 @@ pub struct UnreadableFile {
     pub fault: FileFault,
 }
 
-/// Why a file of settings cannot be read, such as `server.properties`. It is part of a [`UnreadableFile`].
+/// Why a file of settings cannot be read, such as `server.properties`. It is part of a [`ConfigError`](super::ConfigError).
 ///
 /// [`bootstrap::FileFault`](crate::bootstrap::FileFault), in contrast, is about the content of a file of bootstrap records.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -20,7 +20,7 @@ const POLLS_BEFORE_LINE: u32 = 3;
 const STANDSTILL_MAX: Duration = Duration::from_secs(1);
 
 pub(crate) struct Line {
-    /// Its only share is the first place.
+    /// Its only permit is the first place.
     first: Arc<Semaphore>,
     moves: AtomicU64,
     /// The value of `moves` at the last standstill. Nobody waits for that again.

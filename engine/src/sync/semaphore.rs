@@ -32,10 +32,10 @@ struct Waiting {
     waker: Waker,
 }
 
-/// Bytes taken from a budget. Dropping it gives them back.
+/// Bytes taken from a semaphore. Dropping it gives them back.
 #[derive(Debug)]
 pub(crate) struct Permit {
-    budget: Arc<Semaphore>,
+    semaphore: Arc<Semaphore>,
     bytes: usize,
 }
 
@@ -53,7 +53,7 @@ impl Semaphore {
         self.state.lock().used
     }
 
-    /// Ends all waits, whatever shares are left.
+    /// Ends all waits, whatever permits are left.
     pub(crate) fn close(&self) {
         let waiting = {
             let mut state = self.state.lock();
@@ -80,19 +80,19 @@ impl Semaphore {
     /// For a caller that has its own limit.
     pub(crate) fn take_anyway(self: &Arc<Semaphore>, bytes: usize) -> Permit {
         self.state.lock().used += bytes;
-        Permit { budget: Arc::clone(self), bytes }
+        Permit { semaphore: Arc::clone(self), bytes }
     }
 
     fn take_if(self: &Arc<Semaphore>, bytes: usize, fits: impl FnOnce(&State) -> bool) -> Option<Permit> {
         let mut state = self.state.lock();
         if state.is_closed {
-            return Some(Permit { budget: Arc::clone(self), bytes: 0 });
+            return Some(Permit { semaphore: Arc::clone(self), bytes: 0 });
         }
         if !state.waiting.is_empty() || !fits(&state) {
             return None;
         }
         state.used += bytes;
-        Some(Permit { budget: Arc::clone(self), bytes })
+        Some(Permit { semaphore: Arc::clone(self), bytes })
     }
 
     /// Waits for `bytes`.
@@ -100,7 +100,7 @@ impl Semaphore {
     /// # Cancel safety
     /// Dropping the future takes nothing.
     pub(crate) async fn take(self: &Arc<Semaphore>, bytes: usize) -> Permit {
-        Turn { budget: self, id: None }.take(bytes).await
+        Turn { semaphore: self, id: None }.take(bytes).await
     }
 
     /// For a caller that learns its number of bytes only when it has allocated them. Calls `build` when no earlier caller waits, and
@@ -113,7 +113,7 @@ impl Semaphore {
         self: &Arc<Semaphore>,
         build: impl FnOnce() -> Result<T, E>,
     ) -> Result<(T, Permit), E> {
-        let mut turn = Turn { budget: self, id: None };
+        let mut turn = Turn { semaphore: self, id: None };
         poll_fn(|context| turn.poll(None, context)).await;
 
         let built = build()?;
@@ -139,7 +139,7 @@ impl Semaphore {
 
 /// The place of a caller in the line. Its drop wakes the next one.
 struct Turn<'a> {
-    budget: &'a Arc<Semaphore>,
+    semaphore: &'a Arc<Semaphore>,
     /// `None` if it has not waited.
     id: Option<u64>,
 }
@@ -148,19 +148,20 @@ impl Turn<'_> {
     #[inline]
     fn take(mut self, bytes: usize) -> impl Future<Output = Permit> {
         poll_fn(move |context| {
-            self.poll(Some(bytes), context).map(|bytes| Permit { budget: Arc::clone(self.budget), bytes })
+            self.poll(Some(bytes), context)
+                .map(|bytes| Permit { semaphore: Arc::clone(self.semaphore), bytes })
         })
     }
 
     /// If this caller is the first one, takes the bytes, and returns their number.
     fn poll(&mut self, bytes: Option<usize>, context: &Context<'_>) -> Poll<usize> {
-        let mut state = self.budget.state.lock();
+        let mut state = self.semaphore.state.lock();
         if state.is_closed {
             return Poll::Ready(0);
         }
 
         let is_first = state.waiting.front().is_none_or(|front| Some(front.id) == self.id);
-        if is_first && bytes.is_none_or(|bytes| self.budget.fits(&state, bytes)) {
+        if is_first && bytes.is_none_or(|bytes| self.semaphore.fits(&state, bytes)) {
             let bytes = bytes.unwrap_or(0);
             state.used += bytes;
             return Poll::Ready(bytes);
@@ -183,11 +184,11 @@ impl Drop for Turn<'_> {
     #[inline]
     fn drop(&mut self) {
         let Some(id) = self.id else { return };
-        let mut state = self.budget.state.lock();
+        let mut state = self.semaphore.state.lock();
         if let Ok(at) = state.position_of(id) {
             state.waiting.remove(at);
         }
-        self.budget.wake_next(&state);
+        self.semaphore.wake_next(&state);
     }
 }
 
@@ -202,7 +203,7 @@ impl Permit {
     pub(crate) fn split(&mut self, bytes: usize) -> Permit {
         let bytes = bytes.min(self.bytes);
         self.bytes -= bytes;
-        Permit { budget: Arc::clone(&self.budget), bytes }
+        Permit { semaphore: Arc::clone(&self.semaphore), bytes }
     }
 
     /// Moves all bytes into a permit of their own.
@@ -210,7 +211,7 @@ impl Permit {
         self.split(self.bytes)
     }
 
-    /// Takes over the bytes of another permit of this budget.
+    /// Takes over the bytes of another permit of this semaphore.
     pub(crate) fn absorb(&mut self, other: &mut Permit) {
         self.bytes += std::mem::take(&mut other.bytes);
     }
@@ -218,7 +219,7 @@ impl Permit {
     /// Keeps only `bytes`, and gives back the rest.
     pub(crate) fn shrink_to(&mut self, bytes: usize) {
         if bytes < self.bytes {
-            self.budget.give_back(self.bytes - bytes);
+            self.semaphore.give_back(self.bytes - bytes);
             self.bytes = bytes;
         }
     }
@@ -227,7 +228,7 @@ impl Permit {
 impl Drop for Permit {
     fn drop(&mut self) {
         if self.bytes > 0 {
-            self.budget.give_back(self.bytes);
+            self.semaphore.give_back(self.bytes);
         }
     }
 }
@@ -238,13 +239,13 @@ mod tests {
 
     #[test]
     fn a_request_that_does_not_fit_waits_until_bytes_are_given_back() {
-        let budget = Arc::new(Semaphore::new(100));
-        let first = budget.try_take(80).expect("fits");
-        assert!(budget.try_take(30).is_none());
+        let semaphore = Arc::new(Semaphore::new(100));
+        let first = semaphore.try_take(80).expect("fits");
+        assert!(semaphore.try_take(30).is_none());
         drop(first);
-        let whole = budget.try_take(500).expect("an oversized request is granted alone");
-        assert!(budget.try_take(1).is_none());
+        let whole = semaphore.try_take(500).expect("an oversized request is granted alone");
+        assert!(semaphore.try_take(1).is_none());
         drop(whole);
-        assert_eq!(budget.used(), 0);
+        assert_eq!(semaphore.used(), 0);
     }
 }

@@ -242,9 +242,7 @@ impl Subscriber for Spans {
     fn enabled(&self, metadata: &tracing::Metadata<'_>) -> bool {
         // The filters of programs name these targets. Other threads can ask, too, with events of other crates.
         if let Some(module) = metadata.module_path().and_then(|path| path.strip_prefix("kraftlog_core::")) {
-            // The released targets of the elections do not have their folder.
-            let released = module.replace("quorum::election::", "quorum::");
-            assert_eq!(metadata.target(), format!("kraftlog::{released}"));
+            assert_eq!(metadata.target(), format!("kraftlog::{module}"));
         }
         metadata.is_span() || *metadata.level() <= tracing::Level::INFO
     }

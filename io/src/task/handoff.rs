@@ -1,6 +1,6 @@
 //! Where a lane waits between two polls of its task. The helper can take it from there, so a runtime that does not run holds nothing up.
 //!
-//! The helper checks once in a second, and wakes the task. A runtime that runs then polls it. Looks are counted, and not the time, so that a
+//! The helper checks once per second, and wakes the task. A runtime that runs then polls it. Checks are counted, and not the time, so that a
 //! process which was stopped for a while loses nothing.
 
 use crate::disk::BoxFuture;
@@ -69,7 +69,7 @@ impl Handoff {
         Ok(())
     }
 
-    /// One look of the helper. Returns the lane if the runtime does not run. Its calls in the ring then have an unknown outcome, so with such calls this
+    /// One check of the helper. Returns the lane if the runtime does not run. Its calls in the ring then have an unknown outcome, so with such calls this
     /// waits much longer, and the lane never returns to its task.
     pub(super) fn take_if_not_polled(&self) -> Option<Lane> {
         let mut state = self.0.lock();

@@ -8,8 +8,8 @@
 //!   and syncs through it.
 //! - On its own thread, the **helper**, it makes plain system calls.
 //!
-//! The disks of this crate move the lane to the helper before each plain call. It stays there until it awaits [`move_to_task`] or
-//! [`move_for_write`], so many calls share one move. In any other lane, these functions do nothing.
+//! The disks of this crate move the lane to the helper before each plain call. It stays there until it awaits `move_to_task` or
+//! `move_for_write`, so many calls share one move. In any other lane, these functions do nothing.
 //!
 //! If the executor drops the task or does not run it, the lane continues on the helper.
 

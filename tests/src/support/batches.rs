@@ -1,6 +1,6 @@
 //! Batches, and logs that have some.
 
-use super::wait;
+use super::place::run_on_rt;
 use kraftlog::bare_log::Ticket;
 use kraftlog::{Epoch, MetadataLog, Voter, VoterSet};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
@@ -65,7 +65,7 @@ pub fn voters_batch(base: i64, epoch: i32, node: i32) -> Vec<u8> {
 
 /// Leads an epoch and appends `batches` batches of one record, waiting for each.
 pub fn lead(log: &MetadataLog, epoch: i32, batches: usize) {
-    wait(log.initialize_leader_epoch(Epoch(epoch))).expect("a new epoch");
+    run_on_rt(&**log.rt(), log.initialize_leader_epoch(Epoch(epoch))).expect("a new epoch");
     for _ in 0..batches {
         append(log, epoch, 1).durable_blocking().expect("durable");
     }

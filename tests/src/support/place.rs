@@ -48,6 +48,12 @@ pub fn wait<T>(future: impl Future<Output = T>) -> T {
     }
 }
 
+pub(super) fn run_on_rt<T>(rt: &dyn Rt, future: impl Future<Output = T>) -> T {
+    let mut answer = None;
+    rt.block_on(std::pin::pin!(async { answer = Some(future.await) }));
+    answer.expect("a runtime returns when the future is done")
+}
+
 impl Place {
     pub fn new(way: Way) -> Place {
         let temporary = tempfile::tempdir().expect("a temporary directory");
@@ -104,17 +110,19 @@ impl Place {
 
     /// Limits the bytes that a simulated disk can store.
     pub fn set_capacity(&self, bytes: u64) {
+        self.sim_disk().set_capacity(Some(bytes));
+    }
+
+    pub fn sim_disk(&self) -> &SimDisk {
         let Ground::Sim(machine) = &*self.ground else { panic!("the disk is not simulated") };
-        machine.disk().set_capacity(Some(bytes));
+        machine.disk()
     }
 
     // ---- running something
 
     /// Runs a future to its end. On a simulated machine nothing runs but in here.
     pub fn run<T>(&self, future: impl Future<Output = T>) -> T {
-        let mut answer = None;
-        self.rt.block_on(std::pin::pin!(async { answer = Some(future.await) }));
-        answer.expect("a runtime returns when the future is done")
+        run_on_rt(&*self.rt, future)
     }
 
     /// Runs clients beside each other until all are done: each on a thread of its own, or as tasks of the

@@ -57,9 +57,9 @@ const LAYERS: [(&str, &[&str]); 9] = [
             "node",
             "format",
             "loader",
-            "conversions",
             "alone",
             "quorum",
+            "conversions",
             "prelude",
             "internal",
             "fuzzing",
@@ -272,12 +272,25 @@ fn no_command_reads_a_store_by_itself() {
     }
 }
 
-/// A crate that uses hidden items must ask for exactly this version of the engine. Programs that copy an example do not.
+/// A program that copies an example has only the engine, and perhaps a later version of it.
 #[test]
-fn no_example_imports_the_hidden_module() {
+fn no_example_uses_a_hidden_name_or_a_tool() {
     for file in files(&root().join("engine/examples"), ".rs") {
         let text = std::fs::read_to_string(&file).expect("text");
-        assert!(!text.contains("internal::"), "{}", file.display());
+        let hidden = [
+            "internal::",
+            ".follower(",
+            ".campaign(",
+            ".learn(",
+            ".announcement(",
+            ".append_at(",
+            ".append_leader_change(",
+        ];
+        let of_tools =
+            ["offline", "check", "verify", "repair", "restore"].map(|tool| format!("kraftlog::{tool}"));
+
+        let mut names = hidden.into_iter().chain(of_tools.iter().map(String::as_str));
+        assert_eq!(names.find(|name| text.contains(name)), None, "{}", file.display());
     }
 }
 

@@ -91,13 +91,12 @@ pub(crate) struct Batches<'a> {
     buf: BytesMut,
     read: u64,
     lent: VecDeque<Bytes>,
-    has_shrunk: bool,
 }
 
 impl<'a> Batches<'a> {
     pub(crate) fn new(file: &'a dyn File, len: u64) -> Batches<'a> {
         let (scan, buf) = (BatchScan::new(len), BytesMut::new());
-        Batches { file, len, scan, buf, read: 0, lent: VecDeque::new(), has_shrunk: false }
+        Batches { file, len, scan, buf, read: 0, lent: VecDeque::new() }
     }
 
     /// For a reader that judges the control records itself.
@@ -107,11 +106,6 @@ impl<'a> Batches<'a> {
 
     pub(crate) fn head(&self) -> Option<&SnapshotHead> {
         self.scan.head()
-    }
-
-    /// True after a fault if the file has become shorter than `len`.
-    pub(crate) fn has_shrunk(&self) -> bool {
-        self.has_shrunk
     }
 
     /// The next batch with a correct CRC. Do not call it again after the end or a fault.
@@ -137,7 +131,6 @@ impl<'a> Batches<'a> {
             self.buf = self.file.read_at(self.read, piece, std::mem::take(&mut self.buf)).await?;
             let now = self.buf.len() - had;
             if now == 0 {
-                self.has_shrunk = true;
                 let (size, left) = (self.len - position, self.read - position);
                 return Ok(Err(SnapshotFault::Truncated { position, size, left }));
             }

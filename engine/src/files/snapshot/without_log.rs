@@ -7,7 +7,7 @@ use crate::values::snapshot::error::SnapshotError;
 use crate::values::snapshot::fault::SnapshotFault;
 use crate::values::snapshot::head::SnapshotHead;
 use kraftlog_codecs::batch::Batch;
-use kraftlog_io::{Disk, IoError, Op, OpenHow};
+use kraftlog_io::{Disk, File, IoError, Op, OpenHow};
 use std::io;
 use std::path::Path;
 
@@ -17,11 +17,16 @@ use std::path::Path;
 /// [`SnapshotError::Io`], or [`SnapshotError::Invalid`] with the first fault.
 pub async fn verify(disk: &dyn Disk, path: &Path) -> Result<SnapshotSummary, SnapshotError> {
     let file = disk.open(path, OpenHow::Read).await?;
-    inspect::verify(&*file, file.len().await?).await?.map_err(|fault| invalid(path, fault))
+    let len = file.len().await?;
+    match inspect::verify(&*file, len).await? {
+        Ok(summary) => Ok(summary),
+        Err(fault) => Err(explain(&*file, len, fault).await),
+    }
 }
 
 /// Gives each checked batch of a snapshot file to `visit`, with its position. Header and footer are among them, as control batches.
 ///
+/// The file of a [`SnapshotId`](crate::SnapshotId) is `__cluster_metadata-0/{id}.checkpoint`, and `PortableDisk::new()` is a real disk.
 /// Unlike a log and [`verify`], it also reads a file with a kraft.version that only a newer build knows.
 ///
 /// # Errors
@@ -32,21 +37,25 @@ pub async fn read_batches(
     mut visit: impl FnMut(u64, &Batch<'_>),
 ) -> Result<SnapshotHead, SnapshotError> {
     let file = disk.open(path, OpenHow::Read).await?;
-    let mut batches = Batches::of_any_quorum(&*file, file.len().await?);
+    let len = file.len().await?;
+    let mut batches = Batches::of_any_quorum(&*file, len);
     loop {
         match batches.next().await? {
             Ok(Next::Batch(batch)) => {
                 visit(batch.position(), &Batch::parse(batch.bytes()).expect("the batch was checked"));
             }
             Ok(Next::End(_)) => return Ok(batches.head().expect("a complete file has a header").clone()),
-            Err(_) if batches.has_shrunk() => return Err(file_changed_error(path).into()),
-            Err(fault) => return Err(invalid(path, fault)),
+            Err(fault) => return Err(explain(&*file, len, fault).await),
         }
     }
 }
 
-fn invalid(path: &Path, fault: SnapshotFault) -> SnapshotError {
-    SnapshotError::Invalid { path: path.to_path_buf(), fault }
+/// A file that another program has shortened meanwhile need not be damaged.
+async fn explain(file: &dyn File, len: u64, fault: SnapshotFault) -> SnapshotError {
+    match file.len().await {
+        Ok(now) if now < len => file_changed_error(file.path()).into(),
+        _ => SnapshotError::Invalid { path: file.path().to_path_buf(), fault },
+    }
 }
 
 /// The error for bytes that were there a moment ago. Its kind is that of a file that has vanished.

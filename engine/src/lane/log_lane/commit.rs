@@ -278,7 +278,7 @@ impl LogLane {
 
         if is_one_step {
             // `join` polls in order. Publish first, because a plain write blocks this thread. A task yields before
-            // that, so that its ring already works while the log's state change.
+            // that, so that its ring already works while the log's state changes.
             let published = yield_task().map(|()| publish());
             let ((), durable) = join(published, file.append_and_sync(group.position, bufs, None)).await;
             // Readers may have the group, so no failure can take it back.

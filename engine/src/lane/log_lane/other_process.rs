@@ -2,10 +2,9 @@
 //! directory.
 //!
 //! A write to an open file succeeds even if that file has been removed. So the lane checks the segment before
-//! a vote, a new epoch, a truncation, and a cleaning, and at a roll and a close. The code calls such a check
-//! a *look*.
+//! a vote, a new epoch, a truncation, and a cleaning, and at a roll and a close.
 //!
-//! Appends are checked less often. Once in [`LOOK_EVERY`], or after 256 groups if that is earlier, a group
+//! Appends are checked less often. Once in [`CHECK_EVERY`], or after 256 groups if that is earlier, a group
 //! checks the name, the length, and the last bytes of the segment. A group that may extend the file always
 //! checks the length and the last bytes, because its write could hide a change.
 //!
@@ -23,7 +22,7 @@ use std::time::Duration;
 
 /// The time between two full checks during appends. A check needs system calls, and even a client that waits
 /// for each append can send several appends in this time. `docs/durability.md` states this interval.
-const LOOK_EVERY: Duration = Duration::from_millis(1);
+const CHECK_EVERY: Duration = Duration::from_millis(1);
 
 impl LogLane {
     /// Checks the active segment, if the last check is too old. Returns false if the segment has changed, or
@@ -32,13 +31,13 @@ impl LogLane {
     ///
     /// Call this only for a group that fits into preallocated space. The file then has zeros after its data.
     /// A Kafka node truncates these zeros when it opens the log, and appends only later. So one check in
-    /// [`LOOK_EVERY`] notices that node before it appends.
+    /// [`CHECK_EVERY`] notices that node before it appends.
     pub(crate) async fn seems_unchanged(&mut self, written: u64, now: Duration) -> bool {
         if self.has_checked_recently(now) {
             return true;
         }
 
-        // On the heap, so that the future of the appends between two looks stays small.
+        // On the heap, so that the future of the appends between two checks stays small.
         let is_unchanged =
             matches!(Box::pin(self.active.find_change(written, SegmentCheck::Full)).await, Ok(None));
         if is_unchanged {
@@ -88,7 +87,7 @@ impl LogLane {
     }
 
     fn has_checked_recently(&self, now: Duration) -> bool {
-        self.checked_at.is_some_and(|at| now.saturating_sub(at) < LOOK_EVERY) && !self.active.needs_check()
+        self.checked_at.is_some_and(|at| now.saturating_sub(at) < CHECK_EVERY) && !self.active.needs_check()
     }
 
     async fn fence_if_changed(&mut self, check: SegmentCheck) -> Result<(), IoError> {

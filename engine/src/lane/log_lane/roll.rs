@@ -87,7 +87,7 @@ impl LogLane {
         Ok(())
     }
 
-    /// Gives the active segment its exact length. The look after that is the last one at this file.
+    /// Gives the active segment its exact length. The check after that is the last one of this file.
     pub(crate) async fn trim_and_check(&mut self, written: u64) -> Result<(), IoError> {
         self.active.trim_and_sync(written).await.inspect_err(|cause| self.fence_if_unknown(cause))?;
         self.fence_if_segment_changed().await

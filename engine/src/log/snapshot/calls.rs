@@ -98,7 +98,7 @@ impl MetadataLog {
         let (head, content) = planned?;
 
         let spawn = || bulk_lane::spawn(shared);
-        shared.snapshots.start_bulk(spawn).map_err(SnapshotError::Io)?;
+        shared.snapshots.start_bulk(spawn)?;
         SnapshotWriter::create(self.clone(), id, &head, content).await
     }
 

@@ -5,7 +5,7 @@
 
 use crate::log::handle::MetadataLog;
 use crate::log_state::marks::{Essentials, Mark};
-use crate::values::error::{ErrorKind, io_kind};
+use crate::values::error::ErrorKind;
 use crate::values::ids::{Offset, SnapshotId};
 use crate::values::outcome::log_error::LogError;
 use crate::values::outcome::read::Isolation;
@@ -69,11 +69,10 @@ impl MetadataLog {
         {
             match self.read_essentials(earlier, &mut found).await {
                 Ok(()) => break,
-                Err(SnapshotError::Io(cause)) if io_kind(&cause) == ErrorKind::Retry => {
-                    return Err(SnapshotError::Io(cause));
-                }
                 Err(SnapshotError::ClosedDuringRead) => return Err(SnapshotError::Closed),
-                Err(SnapshotError::Fenced(fenced)) => return Err(fenced.into()),
+                Err(error) if matches!(error.kind(), ErrorKind::Retry | ErrorKind::Fenced) => {
+                    return Err(error);
+                }
                 // A damaged or lost snapshot must not prevent the one that replaces it.
                 Err(_) => unusable.push(earlier),
             }

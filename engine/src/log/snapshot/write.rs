@@ -94,7 +94,7 @@ impl SnapshotWriter {
         self.id
     }
 
-    /// Adds encoded metadata records (frame version, type, version, and body of each).
+    /// Adds encoded metadata records (frame version, type, version, and body of each), or records of your own.
     ///
     /// All records of one call are in one batch. Pass about 1,000 records at once, as Kafka does. Nothing is
     /// durable on return.

@@ -74,7 +74,7 @@ impl Member {
     /// Elects the only voter of a quorum. Such a node needs no network, and no [`run`](Member::run).
     ///
     /// # Errors
-    /// A quorum with other voters is refused, and nothing changes. So is a node that leads already, or whose log may be an older copy.
+    /// A quorum with other voters is refused, and nothing is stored. So is a node that leads already, or whose log may be an older copy.
     pub async fn lead_alone(&self) -> Result<Leadership, EngineError> {
         let not_alone = || QuorumError::NotAlone { node: self.id() }.into();
         match self.campaign(|_| std::future::ready(Err(()))).await {

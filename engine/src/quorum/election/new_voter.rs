@@ -34,7 +34,7 @@ impl Member {
     ///
     /// If a formatted voter finds a leader that it has not elected, [`run`](Member::run) sends its first fetch only ten
     /// seconds after the start, with the default [timers](crate::node::Timers). By then, the messages from before the loss of its
-    /// disk have arrived or timed out. A loop of your own must wait as long.
+    /// disk have arrived or timed out.
     #[doc(alias("recovering replica", "amnesia"))]
     pub fn is_new_voter(&self) -> bool {
         self.forgotten().is_some()

@@ -130,7 +130,7 @@ impl ImageLock {
         self.check_active(tenure)?;
 
         let mut leader_image = held.leader_image.try_borrow_mut().map_err(|_| QuorumError::InsideWrite)?;
-        step(leader_image.as_mut().expect("an active leadership has a draft"))
+        step(leader_image.as_mut().expect("an active leadership has an image"))
     }
 }
 

@@ -186,19 +186,8 @@ impl Leadership {
         Ok(self.commit_of(end))
     }
 
-    /// The requests for the voters that have not fetched since the last call. Only a loop of your own needs
-    /// them. It sends them at once after the election, and then every second. It gives their answers to
-    /// [`Member::learn`]. There are none after the end of the leadership.
-    #[must_use = "send these requests"]
-    #[doc(hidden)]
-    pub fn announcements(&self) -> Vec<BeginEpochRequest> {
-        let silent = self.tenure().with_replicas(Replicas::take_silent).unwrap_or_default();
-        silent.into_iter().map(|voter| self.announcement(voter)).collect()
-    }
-
     /// Ends a leadership that cannot commit, and forgets the observers that were silent since the last call.
-    /// [`Member::run`] does that itself, and a further call would forget sound replicas. A loop of your own calls it every three seconds, as Kafka does. Without it,
-    /// the clients of such a leader wait for ever.
+    /// [`Member::run`] does this itself. Do not call it beside `run`: it would forget healthy replicas.
     ///
     /// It fails if nothing has moved for a period, by default three seconds, while work has waited at the disk or
     /// at the loader of this node, or if no majority was heard. A majority that is heard has two periods to store
@@ -344,7 +333,8 @@ impl Leadership {
         reason.into()
     }
 
-    pub(crate) fn announcement(&self, voter: ReplicaKey) -> BeginEpochRequest {
+    #[doc(hidden)]
+    pub fn announcement(&self, voter: ReplicaKey) -> BeginEpochRequest {
         BeginEpochRequest { cluster: self.member().cluster(), voter, leader: self.leader() }
     }
 

@@ -1,5 +1,8 @@
 //! What a leader does: it checks and queues appends, serves fetches and reads, and changes the voters.
 
+// First, so that rustdoc begins with the writes.
+pub(super) mod writes;
+
 mod controller_rules;
 mod encoded;
 mod fetches;
@@ -16,4 +19,3 @@ mod tenure;
 mod unreadable;
 mod upgrades;
 mod voter_changes;
-pub(super) mod writes;

@@ -57,7 +57,7 @@ impl Leadership {
     /// concurrent reads share the requests. An only voter asks nobody.
     ///
     /// If no majority confirms in time, the read waits for a new commit instead, if needed that of a `NoOpRecord`.
-    /// It always does so with a loop of your own, and if it needs a voter of Kafka or of kraftlog 0.1.5.
+    /// It always does so without `run`, and if it needs a voter of Kafka or of kraftlog 0.1.5.
     ///
     /// # Errors
     /// The leadership is not active, or has ended first; ask the next leader.

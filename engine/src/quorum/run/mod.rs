@@ -41,7 +41,8 @@ impl Member {
     ///   this call returns, and then [`close`](Member::close) the node.
     ///
     /// The future starts no task and no thread. It is `Send` if the arguments and their futures are. After
-    /// most errors, it tries again; see [`obstacle`](Member::obstacle).
+    /// most errors, it tries again; see [`obstacle`](Member::obstacle). A new quorum elects its first leader only when all its
+    /// [new voters](Member::is_new_voter) run.
     ///
     /// # Errors
     /// The node cannot continue: its log is closed or fenced, its loader has stopped, or it is the only voter

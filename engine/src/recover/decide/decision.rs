@@ -144,7 +144,7 @@ impl Reading {
 
         let replacement = scan_result.plan.truncate_fully_to;
         let is_sound = match replacement {
-            // The survey has already checked the CRCs of this snapshot.
+            // The scan has already checked the CRCs of this snapshot.
             Some(id) => snapshot_places::are_right(disk, part_dir, id).await?,
             None => true,
         };

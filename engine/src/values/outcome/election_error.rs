@@ -6,12 +6,12 @@ use crate::values::outcome::append::AppendError;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::IoError;
 
-/// Why a node could not vote, follow, or lead. Nothing was appended.
+/// Why a node could not vote, follow, or lead. Nothing was appended, and a vote that was not stored leaves the old one valid.
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the plain fields")]
 pub enum ElectionError {
-    // The vote in `quorum-state`. Its old content is still valid.
+    // The vote in `quorum-state`.
     /// The epoch is below the one on disk: that of `quorum-state`, or the last one of the log.
     #[error("epoch {given} is below {stored}, the epoch in quorum-state or in the log")]
     EpochGoesDown { given: i32, stored: i32 },
@@ -155,7 +155,7 @@ pub enum ElectionError {
     /// The log is fenced, now or since an earlier call. The next open finds out what is stored.
     #[error(transparent)]
     Fenced(#[from] Fenced),
-    /// The log is closed.
+    /// The log is closed. `Append` can say so, too; [`kind`](Self::kind) covers both.
     #[error("the log is closed")]
     Closed,
 }

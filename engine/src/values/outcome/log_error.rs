@@ -18,7 +18,8 @@ use std::time::Duration;
 /// A snapshot stays for this time after a follower has fetched a part of it.
 pub(crate) const FETCHED_WITHIN: Duration = Duration::from_secs(60);
 
-/// Why a log could not be read, truncated, cleaned, or closed, or why a wait has ended.
+/// Why a log could not be read, truncated, cleaned, or closed, or why a wait has ended. A refused truncation or answer of a leader
+/// changes nothing.
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the plain fields")]
@@ -86,7 +87,7 @@ pub enum LogError {
     #[error(transparent)]
     Control(#[from] ControlFault),
 
-    // Answers of a leader, and truncations. The log is unchanged.
+    // Answers of a leader, and truncations.
     /// The records were not appended.
     #[error(transparent)]
     Append(#[from] AppendError),
@@ -181,7 +182,7 @@ pub enum LogError {
     /// The log is fenced, now or since an earlier call. It can still be read, unless one of its threads has panicked.
     #[error(transparent)]
     Fenced(#[from] Fenced),
-    /// The log is closed.
+    /// The log is closed. `Append` can say so, too; [`kind`](Self::kind) covers both.
     #[error("the log is closed")]
     Closed,
 }

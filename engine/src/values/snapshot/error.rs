@@ -11,7 +11,8 @@ use kraftlog_io::IoError;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// Why a snapshot was not read, written, or received from the leader.
+/// Why a snapshot was not read, written, or received from the leader. Unless the error is `Fenced` or `Records`, no file of a
+/// new snapshot is left, and the log is unchanged.
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the plain fields")]
@@ -34,7 +35,7 @@ pub enum SnapshotError {
     #[error("the log was closed while the snapshot was read")]
     ClosedDuringRead,
 
-    // Writing. No file of the snapshot is left, except after `Records`.
+    // Writing.
     /// A snapshot with this id exists. Published snapshots are never replaced.
     #[error("snapshot {id} already exists")]
     AlreadyKnown { id: SnapshotId },
@@ -74,7 +75,7 @@ pub enum SnapshotError {
         #[source]
         cause: ReplayConflict,
     },
-    /// The log could not be read to check the id.
+    /// The log could not be read to check the id. The cause has a `LogError`.
     #[error("cannot read the log before the end of snapshot {id}")]
     Read {
         id: SnapshotId,
@@ -148,7 +149,7 @@ pub enum SnapshotError {
         state: SnapshotId,
     },
 
-    // Receiving. The log and all other snapshots are unchanged.
+    // Receiving.
     /// No leader offers a snapshot with this id.
     #[error("no leader has a snapshot that ends at offset {} in epoch {}; fetch again", id.end_offset, id.epoch)]
     InvalidId { id: SnapshotId },

@@ -4,7 +4,8 @@ use crate::support::follower::{begin, file, id};
 use crate::support::sim_node::{begin_and_drop, both, machine, open};
 use crate::support::{NO_OP, wait};
 use kraftlog::bare_log::{ElectionError, Isolation, LogError};
-use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
+use kraftlog::snapshot::SnapshotError;
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, SnapshotId};
 use kraftlog_io::sim::Latency;
 use std::time::Duration;
 
@@ -33,6 +34,8 @@ on_every_backend! {
         again.close_blocking().unwrap();
         assert!(place.rt.lock_dir(place.path()).is_ok(), "the clones do not keep the lock");
         assert!(matches!(wait(clone.flush()), Err(LogError::Closed)));
+        assert!(matches!(wait(clone.open_snapshot(SnapshotId::ZERO)), Err(SnapshotError::ClosedDuringRead)));
+        assert!(matches!(wait(clone.snapshot_bytes(SnapshotId::ZERO, 0, 1)), Err(SnapshotError::ClosedDuringRead)));
         assert!(matches!(wait(vote.read()), Err(ElectionError::Closed)));
     }
 }

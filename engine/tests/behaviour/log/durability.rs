@@ -3,7 +3,7 @@
 use crate::support::follower::id;
 use crate::support::sim_node::{crashes, machine, try_open};
 use crate::support::snapshots::write_snapshot;
-use crate::support::{append, chain, wait};
+use crate::support::{append, chain};
 use kraftlog::{Epoch, LogConfig, Offset};
 use kraftlog_io::sim::Latency;
 
@@ -22,7 +22,7 @@ fn files_were_gone_after_a_power_failure_although_their_records_were_acknowledge
         }
     };
     let (log, _) = machine.block_on(try_open(&machine, config)).unwrap();
-    wait(log.initialize_leader_epoch(Epoch(1))).unwrap();
+    machine.block_on(log.initialize_leader_epoch(Epoch(1))).unwrap();
     for end in 1..8 {
         append(&log, 1, 1).durable_blocking().unwrap();
         check(end, 0);
@@ -39,7 +39,7 @@ fn a_durable_commit_was_lost_because_another_one_did_not_wait() {
     for (waits_for, is_one_step) in [(0, false), (1, false), (0, true), (1, true)] {
         let machine = machine(Latency::Between(10, 100));
         let (log, _) = machine.block_on(try_open(&machine, LogConfig::default())).unwrap();
-        wait(log.initialize_leader_epoch(Epoch(1))).unwrap();
+        machine.block_on(log.initialize_leader_epoch(Epoch(1))).unwrap();
         machine.disk().set_prefers_one_step(is_one_step);
         let mut tickets = vec![append(&log, 1, 3), append(&log, 1, 3)];
         let durable = tickets.remove(waits_for);

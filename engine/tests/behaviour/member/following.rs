@@ -83,7 +83,7 @@ on_every_backend! {
             let late = ask(&one, &follower, 1 << 20).await;
             drop(leadership);
             let new = lead(&two, &[&one]).await;
-            let _ = three.answer_begin_epoch(new.announcements().remove(0)).await.unwrap();
+            let _ = three.answer_begin_epoch(new.announcement(three.key())).await.unwrap();
 
             assert!(!wants_snapshot(&follower) && !follower.apply(late).await.unwrap());
             assert_eq!(three.ends().end, Offset::ZERO);

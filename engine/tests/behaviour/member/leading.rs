@@ -122,7 +122,7 @@ on_every_backend! {
             let lost_end = queued_end(&old);
 
             let new = campaign(&two, &[&three]).await.unwrap();
-            let (waited, _) = join(lost.committed(), one.answer_begin_epoch(new.announcements().remove(0))).await;
+            let (waited, _) = join(lost.committed(), one.answer_begin_epoch(new.announcement(one.key()))).await;
             assert_eq!(waited.unwrap_err().kind(), ErrorKind::LeadershipEnded);
 
             // The log of the old leader is as long as that of the new one.
@@ -210,12 +210,10 @@ on_every_backend! {
         }
     }
 
-    fn a_leader_announces_itself_to_silent_voters_and_ends_without_a_majority(place: &Place) {
+    fn a_leader_ends_without_a_majority(place: &Place) {
         let [one, two, _] = voters(place);
         place.run(async {
             let leadership = lead(&one, &[&two]).await;
-            let announced = || Vec::from_iter(leadership.announcements().iter().map(|request| request.voter.id.0));
-            assert_eq!([announced(), announced()], [vec![3], vec![2, 3]]);
 
             let waiting = one.answer_fetch(two.follower().request().unwrap(), pending());
             let checks = async {
@@ -227,7 +225,6 @@ on_every_backend! {
 
             assert_eq!((checks, ended.kind()), ([true, false], ErrorKind::LeadershipEnded));
             assert_eq!(answer.unwrap().result, Err(Refusal::NotLeader));
-            assert!(announced().is_empty());
         });
     }
 

@@ -145,7 +145,7 @@ on_every_backend! {
 
             let answer = ask(&two, &alone.follower(), 1).await;
             assert!(matches!(refusal(alone.follower().apply(answer).await), QuorumError::OtherQuorum { .. }));
-            assert!(alone.answer_begin_epoch(leadership.announcements().remove(0)).await.unwrap().result.is_err());
+            assert!(alone.answer_begin_epoch(leadership.announcement(alone.key())).await.unwrap().result.is_err());
             assert_eq!((alone.election().epoch, alone.election().leader), (Epoch(1), None));
         });
     }
@@ -161,7 +161,7 @@ on_every_backend! {
             let resigned = lead(&one, &[&two]).await.resign();
             assert_eq!(wrong.answer_end_epoch(resigned).await.unwrap().result.map_err(Refusal::code), Err(94));
             let leadership = lead(&one, &[&two]).await;
-            let announced = wrong.answer_begin_epoch(leadership.announcements().remove(0)).await.unwrap();
+            let announced = wrong.answer_begin_epoch(leadership.announcement(wrong.key())).await.unwrap();
             assert_eq!(announced.result.err(), Refusal::from_code(94));
 
             let answer = ask(&one, &wrong.follower(), 1).await;

@@ -307,7 +307,7 @@ impl Reference {
     /// The log starts at the end of a snapshot. Returns the log start.
     pub(super) fn delete_before(&mut self, end: i64, epoch: i32) -> Answer<i64> {
         if !self.snapshots.iter().any(|known| (known.end, known.epoch) == (end, epoch)) {
-            return Err("Unknown");
+            return Err("UnknownSnapshot");
         }
         self.snapshots.retain(|known| known.end >= end);
         self.start = end;

@@ -6,7 +6,8 @@ use kraftlog::snapshot::{SnapshotError, SnapshotFault, SnapshotSummary, read_bat
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::control::{ControlRecord, KRaftVersion, SnapshotHeader};
 use kraftlog_io::rt::block_on;
-use kraftlog_io::{OpenHow, PortableDisk};
+use kraftlog_io::sim::Latency;
+use kraftlog_io::{Op, OpenHow, PortableDisk};
 use std::fs::File;
 use std::io::Write;
 use std::num::NonZeroUsize;
@@ -234,4 +235,25 @@ fn a_read_may_end_anywhere_in_a_batch() {
     // Without the last byte.
     bytes.pop();
     assert!(matches!(place.read(&bytes), Err(SnapshotFault::Truncated { .. })));
+}
+
+/// A program that removes damaged files must not remove one that is only being copied over.
+#[test]
+fn a_file_that_becomes_shorter_while_it_is_read_is_not_called_damaged() {
+    for reads_batches in [false, true] {
+        let place = crate::support::Place::simulated(1, Latency::None);
+        let path = place.path().join("snapshot");
+        place.write(&path, small());
+
+        let shortened = path.clone();
+        place.sim_disk().on_step(move |disk, step| {
+            (step.op == Op::Read).then(|| disk.write(&shortened, &small()[..100]).unwrap());
+            None
+        });
+        let error = place.on_disk(async move |disk| match reads_batches {
+            true => read_batches(&*disk, &path, |_, _| {}).await.unwrap_err(),
+            false => verify(&*disk, &path).await.unwrap_err(),
+        });
+        assert!(matches!(error, SnapshotError::Io(_)), "{error}");
+    }
 }

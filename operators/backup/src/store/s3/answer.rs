@@ -43,7 +43,9 @@ impl Answer {
                 && !secrets.are_in(code)
         };
         let code = xml::element(body, "Code").filter(is_code).unwrap_or_default().to_owned();
-        let message = unescape(xml::element(body, "Message").unwrap_or_default()).unwrap_or_default();
+        // Word by word, so that one bad reference does not cost the others.
+        let words = xml::element(body, "Message").unwrap_or_default().split_inclusive(' ');
+        let message = String::from_iter(words.map(|word| unescape(word).unwrap_or(word.into())));
 
         Answer { status, code, message: secrets.printable(&message) }
     }

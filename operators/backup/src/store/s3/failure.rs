@@ -139,6 +139,12 @@ mod tests {
     }
 
     #[test]
+    fn a_bad_reference_leaves_the_rest_of_a_message() {
+        let text = answered(UPLOAD, 400, "Odd", "this & that &lt;key&gt;").to_string();
+        assert!(text.contains("this & that <key>"), "{text}");
+    }
+
+    #[test]
     fn the_advice_fits_the_answer() {
         let denied = "User: arn:aws:sts::123456789012:assumed-role/backups2026/WebIdentitySession is not authorized to perform: \
             kms:GenerateDataKey";
