@@ -15,6 +15,11 @@ fn check_start(place: &Place, more: &[&str]) -> Ran {
     ran
 }
 
+/// The output without its last paragraph.
+fn findings(ran: &Ran) -> &str {
+    ran.out.split_once("\nNot checked: ").expect("it says what it has not checked").0
+}
+
 #[test]
 fn a_new_broker_would_start_with_a_warning() {
     let place = Place::new(BROKER);
@@ -23,7 +28,7 @@ fn a_new_broker_would_start_with_a_warning() {
     let root = place.root.path().canonicalize().unwrap();
     let root = root.display();
     assert_eq!(
-        (ran.code, ran.out, ran.err.as_str()),
+        (ran.code, findings(&ran).to_owned(), ran.err.as_str()),
         (
             0,
             format!(
@@ -57,7 +62,7 @@ fn a_first_controller_that_is_not_formatted_would_not_start() {
     assert_eq!(place.format(&[]).code, 0);
     let ran = check_start(&place, &[]);
     let complete = "Log directories:\n  d1: has a meta.properties, which is complete\n";
-    assert_eq!((ran.code, ran.out.ends_with(complete)), (0, true), "{}", ran.out);
+    assert_eq!((ran.code, findings(&ran).ends_with(complete)), (0, true), "{}", ran.out);
     let ran = check_start(&place, &["-t", OTHER_ID]);
     assert_eq!(ran.code, 1);
     assert!(ran.out.contains("Problem: Invalid cluster.id in: d1/meta.properties."), "{}", ran.out);
@@ -124,7 +129,7 @@ fn a_node_that_runs_or_has_a_corrupt_log_would_not_start() {
         let ran = check_start(&place, &[]);
         assert_eq!(ran.code, 1);
         let text = format!("Problem: d2 is in use by process {}; stop that node first\n", std::process::id());
-        assert!(ran.out.ends_with(&text), "{}", ran.out);
+        assert!(findings(&ran).ends_with(&text), "{}", ran.out);
     }
     place.write("d1/__cluster_metadata-0/quorum-state", "");
     let ran = check_start(&place, &[]);

@@ -43,11 +43,11 @@ fn the_plain_commands_find_the_engine() {
         assert!(plan.targets().is_superset(&ENGINE.into()), "{command}: {:?}", plan.targets());
         assert!(!plan.needs("cc"), "{command} needs a C compiler");
     }
-    assert_eq!(Plan::of("doc").targets(), ENGINE.into());
+    assert_eq!(Plan::of("doc").targets(), ENGINE.into_iter().chain(["kraftlog"]).collect());
     assert_eq!(Plan::of("test-engine").units(), Plan::of("test").units());
 
     // `cargo doc --open` opens the first page.
-    assert_eq!(Plan::of("doc").roots().next().unwrap()["target"]["name"], "kraftlog_core");
+    assert_eq!(Plan::of("doc").roots().next().unwrap()["target"]["name"], "kraftlog");
 
     assert!(Plan::of("test").targets().is_superset(&["behaviour", "crash"].into()));
     assert_eq!(Plan::of("build --example cluster").targets(), ["cluster"].into());
