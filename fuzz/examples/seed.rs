@@ -18,7 +18,9 @@
 //!   survey with control characters in the cluster id.
 
 use kafka_protocol::records::{Compression, Record, RecordBatchEncoder, RecordEncodeOptions, TimestampType};
+use kraftlog::bare_log::MetadataDir;
 use kraftlog::io::sim::Machine;
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, SnapshotId};
 use kraftlog_codecs::batch::{Batch, Batches, HEADER_BYTES};
 use kraftlog_codecs::metadata::{ClusterIdRecord, MetadataRecord};
 use kraftlog_codecs::quorum::{QuorumState, VersionData};
@@ -30,8 +32,6 @@ use kraftlog_tests::image::history::History;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
-use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, SnapshotId};
-use kraftlog::bare_log::MetadataDir;
 
 /// Larger seeds make the fuzzer slow and the repository large.
 const SEED_BYTES_MAX: usize = 4096;

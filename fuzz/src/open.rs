@@ -3,13 +3,13 @@
 
 use crate::dir::Dir;
 use kraftlog_codecs::batch::Batches;
+use kraftlog_core::bare_log::{Isolation, MetadataDir, OpenError, Role};
+use kraftlog_core::{Epoch, ErrorKind, LogConfig, MetadataLog, Offset, Preallocation};
 use kraftlog_io::BackendReport;
 use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
 use std::collections::BTreeMap;
 use std::error::Error;
 use std::path::{Path, PathBuf};
-use kraftlog_core::{Epoch, ErrorKind, LogConfig, MetadataLog, Offset, Preallocation};
-use kraftlog_core::bare_log::{OpenError, Isolation, MetadataDir, Role};
 
 const NODE: &str = "/node";
 /// NoOpRecord: frame version, type, version, no tagged fields.

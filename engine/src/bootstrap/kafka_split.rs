@@ -62,7 +62,7 @@ pub(crate) fn arrange_for_kafka(records: &mut Vec<Vec<u8>>, version: MetadataVer
 }
 
 /// Checks that a Kafka controller can write these records, which include those that it adds. Without transactions, the
-/// limits are those of [`bootstrap_writes`](super::writes::bootstrap_writes).
+/// limits are those of `bootstrap_writes`.
 pub fn check_kafka_limits(records: &[Vec<u8>], version: MetadataVersion) -> Result<(), KafkaLimit> {
     if !version.has_transactions() {
         return Ok(());
