@@ -230,7 +230,7 @@ impl<'a> Node<'a> {
         is_damaged: bool,
     ) -> Checked {
         let expected = match self.reference.clone().receive_snapshot(snapshot) {
-            Ok(_) if is_damaged => Err("Damaged"),
+            Ok(_) if is_damaged => Err("ReceivedDamaged"),
             _ => self.reference.receive_snapshot(snapshot),
         };
         match begun {
@@ -432,7 +432,7 @@ fn same<T: PartialEq + Debug, E: Debug>(expected: Answer<T>, found: Result<T, E>
     let found = found.map_err(|error| {
         let error = format!("{error:?}");
         // An operation that uses others has errors such as `Write(Outdated { .. })`.
-        let inner = ["Append(", "Truncate(", "Snapshot(", "Write("];
+        let inner = ["Append(", "Snapshot("];
         let name = inner.iter().fold(&*error, |name, outer| name.strip_prefix(outer).unwrap_or(name));
         name.split(|letter: char| !letter.is_alphanumeric()).next().unwrap_or_default().to_owned()
     });
