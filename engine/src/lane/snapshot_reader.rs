@@ -23,7 +23,6 @@ use crate::values::snapshot::fault::SnapshotFault;
 use crate::values::snapshot::head::{Quorums, SnapshotHead};
 use futures_channel::mpsc::{Receiver, SendError, Sender, channel};
 use futures_util::{SinkExt, StreamExt};
-use kraftlog_codecs::batch::Batch;
 use kraftlog_io::{Disk, OpenHow};
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -78,10 +77,7 @@ impl SnapshotReader {
         let Some(first) = stream.next().await? else {
             return Err(invalid(SnapshotFault::NoHeader { len }));
         };
-        let head = Batch::parse(first.bytes())
-            .map_err(|cause| SnapshotFault::BadBatch { position: 0, cause })
-            .and_then(|batch| SnapshotHead::read(&batch, len, Quorums::Known))
-            .map_err(invalid)?;
+        let head = SnapshotHead::read(&first.view(), len, Quorums::Known).map_err(invalid)?;
         Ok(SnapshotReader { id, file, len, head, first: Some(first), stream, shared: Arc::downgrade(shared) })
     }
 

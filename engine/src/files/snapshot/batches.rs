@@ -65,7 +65,11 @@ impl SnapshotBatch {
     /// # Errors
     /// [`DecodeError`] if the batch is not one that KRaft writes. Each record may be an error too.
     pub fn records(&self) -> Result<Records<'_>, DecodeError> {
-        Batch::parse(&self.bytes)?.records()
+        self.view().records()
+    }
+
+    pub(crate) fn view(&self) -> Batch<'_> {
+        Batch::with_header(self.header, &self.bytes)
     }
 }
 
@@ -155,9 +159,10 @@ impl<'a> Batches<'a> {
         if self.buf.capacity() - self.buf.len() >= len {
             return;
         }
+        // These bytes, about one piece at most, share the memory of the last batch. Their copy frees it.
+        let had = std::mem::take(&mut self.buf).to_vec();
         let dropped = self.lent.iter().position(Bytes::is_unique).and_then(|index| self.lent.remove(index));
         let old = dropped.and_then(|bytes| bytes.try_into_mut().ok()).unwrap_or_default();
-        let had = std::mem::take(&mut self.buf);
         let room = (had.len() + len).next_multiple_of(ROOM_STEP_BYTES);
         self.buf = for_read(old, room, self.read - had.len() as u64);
         self.buf.extend_from_slice(&had);

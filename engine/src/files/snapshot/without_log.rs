@@ -41,9 +41,7 @@ pub async fn read_batches(
     let mut batches = Batches::of_any_quorum(&*file, len);
     loop {
         match batches.next().await? {
-            Ok(Next::Batch(batch)) => {
-                visit(batch.position(), &Batch::parse(batch.bytes()).expect("the batch was checked"));
-            }
+            Ok(Next::Batch(batch)) => visit(batch.position(), &batch.view()),
             Ok(Next::End(_)) => return Ok(batches.head().expect("a complete file has a header").clone()),
             Err(fault) => return Err(explain(&*file, len, fault).await),
         }

@@ -10,7 +10,7 @@ use crate::values::ids::{Offset, SnapshotId};
 use crate::values::outcome::log_error::LogError;
 use crate::values::outcome::read::Isolation;
 use crate::values::snapshot::error::SnapshotError;
-use kraftlog_codecs::batch::{Batch, BatchHeader};
+use kraftlog_codecs::batch::BatchHeader;
 
 impl MetadataLog {
     /// Refuses an id inside or directly before a transaction. Its offset is committed.
@@ -83,10 +83,8 @@ impl MetadataLog {
     async fn read_essentials(&self, id: SnapshotId, found: &mut Essentials) -> Result<(), SnapshotError> {
         let mut reader = self.open_snapshot(id).await?;
         while let Some(batch) = reader.next_batch().await? {
-            if let Ok(batch) = Batch::parse(batch.bytes()) {
-                *found =
-                    batch.with_decompressed(|batch| Mark::of_batch(batch).fold(*found, Essentials::with));
-            }
+            *found =
+                batch.view().with_decompressed(|batch| Mark::of_batch(batch).fold(*found, Essentials::with));
         }
         Ok(())
     }

@@ -5,6 +5,7 @@ use kraftlog::internal::read_in_order;
 use kraftlog::snapshot::{SnapshotError, SnapshotFault, SnapshotSummary, read_batches, verify};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::control::{ControlRecord, KRaftVersion, SnapshotHeader};
+use kraftlog_io::buf::PAGE_BYTES;
 use kraftlog_io::rt::block_on;
 use kraftlog_io::sim::Latency;
 use kraftlog_io::{Op, OpenHow, PortableDisk};
@@ -235,6 +236,29 @@ fn a_read_may_end_anywhere_in_a_batch() {
     // Without the last byte.
     bytes.pop();
     assert!(matches!(place.read(&bytes), Err(SnapshotFault::Truncated { .. })));
+}
+
+/// Two buffers that take turns would need twice the CPU cache.
+#[test]
+fn large_batches_that_are_not_kept_are_read_into_the_same_memory() {
+    let (place, small) = (Place::new(), small());
+    let mut large = Vec::new();
+    let mut builder = BatchBuilder::new(&mut large, BatchOptions::data(1, 2, 1_700_000_000_000));
+    builder.append(None, &vec![7; 3 << 20]).unwrap();
+    builder.finish();
+    let path = place.write(&[&small[..83], &large.repeat(4), &small[174..]].concat());
+
+    let mut addresses = Vec::new();
+    block_on(read_batches(&*PortableDisk::new(), &path, |_, batch| {
+        if !batch.header().is_control() {
+            assert!(batch.bytes() == large);
+            addresses.push(batch.bytes().as_ptr().addr());
+        }
+    }))
+    .unwrap();
+
+    assert_eq!(addresses.len(), 4);
+    assert!(addresses.iter().all(|address| address.abs_diff(addresses[0]) < PAGE_BYTES), "{addresses:x?}");
 }
 
 /// A program that removes damaged files must not remove one that is only being copied over.
