@@ -6,9 +6,10 @@ use crate::input::TIMESTAMP;
 use crate::place::must;
 use crate::subject::Subject;
 use kraftlog::LogConfig;
-use kraftlog::bootstrap::{Bootstrap, ReplayedState};
+use kraftlog::bootstrap::ReplayedState;
 use kraftlog::internal::{CheckpointTimes, zero_checkpoint};
-use kraftlog_codecs::metadata::{MetadataRecord, UserScramCredentialRecord};
+use kraftlog_codecs::features::{METADATA_VERSION, MetadataVersion};
+use kraftlog_codecs::metadata::{FeatureLevelRecord, MetadataRecord, UserScramCredentialRecord};
 use kraftlog_codecs::names::{METADATA_PARTITION_DIR, checkpoint_name};
 use kraftlog_io::BackendChoice;
 use std::path::{Path, PathBuf};
@@ -21,7 +22,10 @@ pub const USERS: usize = 775_000;
 /// # Panics
 /// On any error, like all functions of this module.
 pub fn write_checkpoint(dir: &Path, users: usize) -> (PathBuf, u64) {
-    let mut records = Bootstrap::default_records().records().to_vec();
+    let feature_level = MetadataVersion::LATEST_PRODUCTION.0;
+    let version =
+        FeatureLevelRecord { name: METADATA_VERSION, feature_level, ..FeatureLevelRecord::default() };
+    let mut records = vec![encoded(version.into())];
     records.extend((0..users).map(user));
 
     let path = dir.join(checkpoint_name(0, 0));
@@ -66,8 +70,11 @@ fn user(number: usize) -> Vec<u8> {
         iterations: 4096,
         ..UserScramCredentialRecord::default()
     };
+    encoded(record.into())
+}
 
+fn encoded(record: MetadataRecord<'_>) -> Vec<u8> {
     let mut bytes = Vec::new();
-    MetadataRecord::from(record).encode(0, &mut bytes).expect("a valid record");
+    record.encode(0, &mut bytes).expect("a valid record");
     bytes
 }

@@ -178,21 +178,7 @@ fn keys(mechanism: ScramMechanism, salted: &Secret) -> (Vec<u8>, Vec<u8>) {
     (mechanism.hash(&mechanism.client_key(salted).0), mechanism.hmac(&salted.0, b"Server Key"))
 }
 
-/// An invalid `--add-scram` argument. `Display` is Kafka's message, without anything that may be part of a
-/// password.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{problem}")]
-pub(crate) struct BadArgument {
-    /// The number of the argument, from 1.
-    pub(crate) argument: usize,
-    /// The number of the component between the brackets, from 1. `None` if the error is about the complete
-    /// argument.
-    pub(crate) component: Option<usize>,
-    /// The problem.
-    pub(crate) problem: ScramProblem,
-}
-
-/// The problem of an invalid `--add-scram` argument.
+/// The problem of an invalid `--add-scram` argument. `Display` is Kafka's message, without anything that may be part of a password.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the variants")]
@@ -235,38 +221,17 @@ pub enum ScramProblem {
     Repeated { key: &'static str },
 }
 
-impl BadArgument {
-    /// Returns the place of the error, for a second line of a message.
-    pub(crate) fn location(&self) -> String {
-        match self.component {
-            Some(component) => format!("component {component} of --add-scram argument {}", self.argument),
-            None => format!("--add-scram argument {}", self.argument),
-        }
-    }
-}
-
-/// Parses `--add-scram` arguments and derives their keys. The order does not change. Like Kafka, this keeps
-/// two credentials of the same user and mechanism. `random` is for the salts that are not given.
+/// Parses an `--add-scram` argument and derives its keys. `random` is for a salt that is not given.
 ///
 /// # Errors
-/// The first invalid argument.
-pub(crate) fn parse_scram_arguments<S: AsRef<str>>(
-    arguments: &[S],
-    random: &mut dyn FnMut() -> u64,
-) -> Result<Vec<ScramCredential>, BadArgument> {
-    arguments.iter().enumerate().map(|(i, text)| parse_one(i + 1, text.as_ref(), random)).collect()
-}
-
-fn parse_one(
-    argument: usize,
+/// The problem. If it is in one component between the brackets, it comes with the number of that one, from 1.
+pub(crate) fn parse_scram_argument(
     text: &str,
     random: &mut dyn FnMut() -> u64,
-) -> Result<ScramCredential, BadArgument> {
-    let outside = |problem| BadArgument { argument, component: None, problem };
-    let inside = |(component, problem)| BadArgument { argument, component: Some(component), problem };
-    let (mechanism, components) = split(text).map_err(outside)?;
-    let values = Values::parse(components).map_err(inside)?;
-    values.credential(mechanism, random).map_err(outside)
+) -> Result<ScramCredential, (Option<usize>, ScramProblem)> {
+    let (mechanism, components) = split(text).map_err(|problem| (None, problem))?;
+    let values = Values::parse(components).map_err(|(component, problem)| (Some(component), problem))?;
+    values.credential(mechanism, random).map_err(|problem| (None, problem))
 }
 
 /// Returns the mechanism and the text between the brackets.
@@ -442,13 +407,13 @@ fn component(text: &str) -> Result<Split<'_>, ScramProblem> {
 mod tests {
     use super::*;
 
-    fn parse(argument: &str) -> Result<ScramCredential, BadArgument> {
+    fn parse(argument: &str) -> Result<ScramCredential, ScramProblem> {
         let mut seed = 7u64;
         let mut random = || {
             seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
             seed >> 16
         };
-        parse_scram_arguments(&[argument], &mut random).map(|mut all| all.remove(0))
+        parse_scram_argument(argument, &mut random).map_err(|(_, problem)| problem)
     }
 
     fn hex(bytes: &[u8]) -> String {
@@ -539,7 +504,7 @@ mod tests {
         ] {
             let error = parse(argument).err().unwrap_or_else(|| panic!("{argument} was accepted"));
             assert_eq!(error.to_string(), text, "{argument}");
-            assert!(!format!("{error:?} {}", error.location()).contains("s3cret"), "{argument}");
+            assert!(!format!("{error:?}").contains("s3cret"), "{argument}");
         }
     }
 }

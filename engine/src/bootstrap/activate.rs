@@ -367,7 +367,6 @@ fn only_after(end: Offset) -> impl FnOnce(&Order) -> Result<(), BootstrapError> 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::bootstrap::Bootstrap;
     use kraftlog_codecs::features::METADATA_VERSION;
     use kraftlog_codecs::metadata::{
         BeginTransactionRecord, EndTransactionRecord, FeatureLevelRecord, MetadataRecord, NoOpRecord,
@@ -388,12 +387,12 @@ mod tests {
 
     /// The types of the records in each batch of a bootstrap, and the message.
     fn bootstrap(replayed: &ReplayedState) -> (Vec<Vec<&'static str>>, String) {
-        let found = Bootstrap::default_records();
+        let found = Found::default_records();
         let Plan { packer, message, .. } =
-            plan(replayed, found.source(), found.summary(), 1, Limits::KAFKA).unwrap();
+            plan(replayed, &found.source, &found.summary, 1, Limits::KAFKA).unwrap();
 
         let kind = |record: &Vec<u8>| MetadataRecord::decode(record).unwrap().record.type_name().unwrap();
-        let batches = packer.pack_all(found.records());
+        let batches = packer.pack_all(&found.added);
         (batches.iter().map(|batch| batch.iter().map(kind).collect()).collect(), message)
     }
 

@@ -119,7 +119,8 @@ impl Bootstrap {
     pub async fn read(disk: &dyn Disk, metadata_dir: &Path) -> Result<Bootstrap, BootstrapError> {
         let mut records = Vec::new();
         let found = Found::read(disk, metadata_dir, |record| records.push(record.to_vec())).await?;
-        Ok(Bootstrap::of(found, records))
+        records.extend(found.added);
+        Ok(Bootstrap { source: found.source, records, summary: found.summary, warning: found.warning })
     }
 
     /// Checks the legacy file, and gives each record to `visit`, also if it then fails.
@@ -130,22 +131,6 @@ impl Bootstrap {
         visit: impl FnMut(&[u8]),
     ) -> Result<(), BootstrapError> {
         Found::read_file(disk, metadata_dir, FileKind::Legacy, visit).await.map(drop)
-    }
-
-    /// Returns the default: only the latest metadata.version that is ready for production.
-    pub fn default_records() -> Bootstrap {
-        Bootstrap::of(Found::default_records(), Vec::new())
-    }
-
-    /// `records` are those of the file.
-    fn of(found: Found, mut records: Vec<Vec<u8>>) -> Bootstrap {
-        records.extend(found.added);
-        Bootstrap { source: found.source, records, summary: found.summary, warning: found.warning }
-    }
-
-    #[cfg(test)]
-    pub(super) fn summary(&self) -> &Summary {
-        &self.summary
     }
 
     /// Returns the source of the records.
@@ -240,7 +225,8 @@ impl Found {
         Ok(Some(Found { source, summary, file: Some(file), added: Vec::new(), warning: None }))
     }
 
-    fn default_records() -> Found {
+    /// Only the latest metadata.version that is ready for production.
+    pub(super) fn default_records() -> Found {
         let feature_level = MetadataVersion::LATEST_PRODUCTION.0;
         let version =
             FeatureLevelRecord { name: METADATA_VERSION, feature_level, ..FeatureLevelRecord::default() };

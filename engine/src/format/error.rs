@@ -2,7 +2,7 @@
 
 use crate::bootstrap::{BootstrapTooLarge, KafkaLimit};
 use crate::node::{IdentityError, LogDirError};
-use crate::scram::{BadArgument, ScramProblem};
+use crate::scram::ScramProblem;
 use crate::settings::ConfigError;
 use crate::values::error::{ErrorKind, backend_kind, io_kind, lock_kind};
 use crate::values::ids::NodeId;
@@ -174,12 +174,6 @@ pub enum VoterProblem {
     ReservedDirectoryId { id: Uuid },
     #[error("Directory ID {id} was specified for node {first} and node {second}.")]
     RepeatedDirectoryId { id: Uuid, first: NodeId, second: NodeId },
-}
-
-impl From<BadArgument> for FormatError {
-    fn from(bad: BadArgument) -> FormatError {
-        FormatError::Scram { location: bad.location(), argument: bad.argument, problem: bad.problem }
-    }
 }
 
 impl FormatError {

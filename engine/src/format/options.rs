@@ -11,7 +11,7 @@ use super::warning::FormatWarning;
 use crate::bootstrap::writes::bootstrap_writes;
 use crate::bootstrap::{self, records_of_leader};
 use crate::node::{NodeConfig, ProcessRole, cluster_id_fault};
-use crate::scram::{ScramCredential, parse_scram_arguments};
+use crate::scram::{ScramCredential, parse_scram_argument};
 use kraftlog_codecs::batch::BATCH_BYTES_MAX;
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::uuid::Uuid;
@@ -42,7 +42,7 @@ impl Options {
         if !request.scram.is_empty() && !levels.metadata_version.has_scram() {
             return Err(FormatError::ScramTooEarly);
         }
-        let scram = parse_scram_arguments(&request.scram, random)?;
+        let scram = scram_users(request, random)?;
         let cluster_id =
             levels.metadata_version.has_cluster_id_record().then_some(request.cluster_id.as_str());
         let mut records = bootstrap_records(&levels.records, cluster_id, &scram)?;
@@ -55,6 +55,23 @@ impl Options {
         }
         Ok(Options { levels, controllers, scram, records, warnings })
     }
+}
+
+/// In the order of the arguments. Like Kafka, this keeps two credentials of the same user and mechanism.
+fn scram_users(
+    request: &FormatRequest,
+    random: &mut dyn FnMut() -> u64,
+) -> Result<Vec<ScramCredential>, FormatError> {
+    let users = (1..).zip(&request.scram).map(|(argument, text)| {
+        parse_scram_argument(text, random).map_err(|(component, problem)| {
+            let location = match component {
+                Some(component) => format!("component {component} of --add-scram argument {argument}"),
+                None => format!("--add-scram argument {argument}"),
+            };
+            FormatError::Scram { problem, argument, location }
+        })
+    });
+    users.collect()
 }
 
 /// Refuses bootstrap records that the first leader could not write to its log. If this takes several batches, the order
