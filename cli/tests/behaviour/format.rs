@@ -311,6 +311,11 @@ fn scram_users_with_special_characters_are_stored_and_never_printed() {
         assert!(!ran.err.contains("s3cret") && !ran.out.contains("s3cret"), "{}", ran.err);
         assert!(ran.err.contains("--add-scram argument 1"), "{}", ran.err);
     }
+
+    let (sound, unknown_key) =
+        ("SCRAM-SHA-256=[name=a,password=b]", "SCRAM-SHA-256=[name=c,password=d,foo=1]");
+    let ran = Place::new(STATIC).refused(&["format", "-c", "F", "-t", ID, "-S", sound, "-S", unknown_key]);
+    assert!(ran.err.contains("component 3 of --add-scram argument 2"), "{}", ran.err);
 }
 
 /// An operator was told that the directory was "in use by this process", and later to move the only log away.
