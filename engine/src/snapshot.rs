@@ -14,6 +14,7 @@ pub use crate::files::snapshot::without_log::{read_batches, verify};
 pub use crate::lane::snapshot_reader::SnapshotReader;
 pub use crate::log::snapshot::receive::SnapshotReceiver;
 pub use crate::log::snapshot::write::{Frozen, SnapshotWriter};
+pub use crate::values::ids::SnapshotEnd;
 pub use crate::values::snapshot::encode_refusal::EncodeRefusal;
 pub use crate::values::snapshot::error::SnapshotError;
 pub use crate::values::snapshot::fault::SnapshotFault;

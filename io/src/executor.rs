@@ -41,26 +41,34 @@ impl Wake for Parker {
     }
 }
 
-/// Runs a future to its end on the calling thread.
+/// Runs a future to its end on the calling thread. That also works inside a task, of which the whole thread then waits: a log has threads of its own.
 ///
 /// # Panics
-/// Inside a lane, another `block_on` of this crate, or a task of tokio, because it would block the executor that
-/// must complete the future. On tokio, use `spawn_blocking` for blocking functions. Tokio is detected with the
-/// feature `uring`; other executors cannot be detected. Also on the thread of a [`LocalExecutor`](crate::LocalExecutor).
+/// If the future is not ready, and could wait for this thread: on that of a [`LocalExecutor`](crate::LocalExecutor), and in code
+/// that a lane calls, such as a subscriber of `tracing`.
 pub fn block_on<F: Future>(future: F) -> F::Output {
+    run(future, || {
+        assert!(!INSIDE.get(), "{INSIDE_LANE}");
+        assert_no_executor();
+    })
+}
+
+/// As [`block_on`], for a lane, or for a call that may do the work of one.
+pub(crate) fn run_lane<F: Future>(future: F) -> F::Output {
+    let _inside = Inside::enter();
+    run(future, || {})
+}
+
+pub(crate) fn assert_no_executor() {
     assert!(
         !ExecutorThread::is_current(),
         "a blocking call on the thread of a `LocalExecutor` would stop the task that it waits for; await instead, or first drop the runtime of that task, and its `LocalSet`"
     );
-    let _inside = Inside::enter();
-    // On a thread of tokio, its own `block_on` panics inside a task, and works inside `spawn_blocking`.
-    #[cfg(all(target_os = "linux", feature = "uring"))]
-    if let Ok(runtime) = tokio::runtime::Handle::try_current() {
-        return runtime.block_on(future);
-    }
-    // While a thread ends, the destructor of a thread-local value may call this after that of `PARKER`.
-    let parker = PARKER.try_with(Arc::clone).unwrap_or_else(|_| Parker::new());
-    let waker = Waker::from(Arc::clone(&parker));
+}
+
+fn run<F: Future>(future: F, before_park: impl Fn()) -> F::Output {
+    let running = Running::begin();
+    let waker = Waker::from(Arc::clone(&running.parker));
     let mut context = Context::from_waker(&waker);
     let mut future = pin!(future);
     loop {
@@ -68,14 +76,38 @@ pub fn block_on<F: Future>(future: F) -> F::Output {
             return output;
         }
         let time_max = PARK_TIME_MAX.take();
-        while !parker.notified.swap(false, Ordering::AcqRel) {
+        while !running.parker.notified.swap(false, Ordering::AcqRel) {
+            before_park();
             let Some(time) = time_max else {
                 std::thread::park();
                 continue;
             };
             std::thread::park_timeout(time);
-            parker.notified.swap(true, Ordering::AcqRel);
+            running.parker.notified.swap(true, Ordering::AcqRel);
         }
+    }
+}
+
+/// One call of [`run`]. If its future makes another one, that must take neither its wake-up nor its time limit.
+struct Running {
+    parker: Arc<Parker>,
+    is_nested: bool,
+    outer_time_max: Option<Duration>,
+}
+
+impl Running {
+    fn begin() -> Running {
+        let is_nested = IS_RUNNING.replace(true);
+        // While a thread ends, the destructor of a thread-local value may call this after that of `PARKER`.
+        let usual = PARKER.try_with(Arc::clone).ok().filter(|_| !is_nested);
+        Running { parker: usual.unwrap_or_else(Parker::new), is_nested, outer_time_max: PARK_TIME_MAX.take() }
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        IS_RUNNING.set(self.is_nested);
+        PARK_TIME_MAX.set(self.outer_time_max);
     }
 }
 
@@ -93,10 +125,14 @@ thread_local! {
     static PARKER: Arc<Parker> = Parker::new();
     /// The longest time that this thread may park after the current poll.
     static PARK_TIME_MAX: Cell<Option<Duration>> = const { Cell::new(None) };
+    static IS_RUNNING: Cell<bool> = const { Cell::new(false) };
     static INSIDE: Cell<bool> = const { Cell::new(false) };
 }
 
-/// This thread runs a future of this crate until this is dropped. A blocking call during that time is a bug.
+const INSIDE_LANE: &str =
+    "a blocking call inside a lane would stop the lane that it waits for; make it on another thread";
+
+/// This thread runs a lane until this is dropped. A blocking call during that time is a bug.
 pub(crate) struct Inside {
     _private: (),
 }
@@ -104,10 +140,7 @@ pub(crate) struct Inside {
 impl Inside {
     #[track_caller]
     pub(crate) fn enter() -> Inside {
-        assert!(
-            !INSIDE.replace(true),
-            "a blocking call inside an async context would stop the executor that it waits for; await instead"
-        );
+        assert!(!INSIDE.replace(true), "{INSIDE_LANE}");
         Inside { _private: () }
     }
 }
@@ -155,16 +188,51 @@ pub(crate) fn wake_guarded(waker: Waker) {
     let _ = catch_unwind(AssertUnwindSafe(|| waker.wake()));
 }
 
-#[cfg(all(test, target_os = "linux", feature = "uring"))]
+#[cfg(all(test, not(loom)))]
 mod tests {
-    use super::block_on;
+    use super::*;
+    use futures_channel::oneshot;
+    use std::future::{pending, poll_fn};
+
+    async fn answer_of_a_thread() -> u8 {
+        let (sender, answer) = oneshot::channel();
+        std::thread::spawn(move || {
+            std::thread::sleep(Duration::from_millis(20));
+            sender.send(5)
+        });
+        answer.await.expect("an answer")
+    }
+
+    #[cfg(all(target_os = "linux", feature = "uring"))]
+    #[test]
+    fn a_blocking_call_works_inside_a_tokio_task() {
+        let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
+        let task = runtime.spawn(async { block_on(answer_of_a_thread()) });
+        assert_eq!(runtime.block_on(task).expect("no panic"), 5);
+    }
 
     #[test]
-    fn a_blocking_call_panics_inside_a_tokio_task_and_works_in_spawn_blocking() {
-        let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
-        let inside = runtime.block_on(async { tokio::spawn(async { block_on(async { 5 }) }).await });
-        assert!(inside.expect_err("it did not panic").is_panic());
-        let outside = runtime.block_on(async { tokio::task::spawn_blocking(|| block_on(async { 5 })).await });
-        assert_eq!(outside.expect("no panic"), 5);
+    fn a_nested_call_leaves_the_wake_up_to_the_outer_one() {
+        let mut answer = None;
+        let outer = poll_fn(|context| {
+            if let Some(answer) = answer {
+                return Poll::Ready(answer);
+            }
+            context.waker().wake_by_ref();
+            answer = Some(block_on(answer_of_a_thread()));
+            Poll::Pending
+        });
+        assert_eq!(block_on(outer), 5);
+    }
+
+    #[test]
+    fn a_call_that_could_wait_for_its_own_thread_panics_only_if_it_must_wait() {
+        let check = || {
+            assert_eq!(block_on(async { 5 }), 5);
+            assert!(catch_unwind(|| block_on(pending::<()>())).is_err());
+        };
+        run_lane(async { check() });
+        let _executor = ExecutorThread::mark();
+        check();
     }
 }

@@ -103,7 +103,7 @@ pub trait Rt: Send + Sync {
     /// Runs a future to its end on the calling thread.
     ///
     /// # Panics
-    /// Inside an async context, where it would block the executor, if the runtime can tell.
+    /// On a thread that the lanes of this runtime need.
     fn block_on(&self, future: Pin<&mut dyn Future<Output = ()>>);
 
     /// Identifies a directory, so that two paths of one directory are recognised.

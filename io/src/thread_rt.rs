@@ -119,7 +119,7 @@ impl ThreadRt {
 impl Rt for ThreadRt {
     fn spawn_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
         let route = self.route.clone();
-        start_thread(name, dir, move || executor::block_on(guarded(lane, route)))
+        start_thread(name, dir, move || executor::run_lane(guarded(lane, route)))
     }
 
     fn spawn_busy_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
@@ -129,7 +129,7 @@ impl Rt for ThreadRt {
                 let route = Route::OwnRing(driver.ring());
                 driver.run(guarded(lane, route));
             }
-            None => executor::block_on(guarded(lane, route)),
+            None => executor::run_lane(guarded(lane, route)),
         })
     }
 
@@ -164,7 +164,10 @@ impl Rt for ThreadRt {
     }
 
     fn block_on(&self, future: Pin<&mut dyn Future<Output = ()>>) {
-        executor::block_on(future);
+        if self.tasks.is_some() {
+            executor::assert_no_executor();
+        }
+        executor::run_lane(future);
     }
 }
 

@@ -169,7 +169,7 @@ impl<'b> BatchBuilder<'b> {
     ///
     /// # Errors
     /// [`AppendError::Full`] if the record does not fit, [`AppendError::Encode`] if no reader would
-    /// accept it: the value is empty, a data record has a key, or a control record has no key of at
+    /// accept it: a data record has a key, or a control record has an empty value, or no key of at
     /// least four bytes. The batch is unchanged.
     #[inline]
     pub fn append(&mut self, key: Option<&[u8]>, value: &[u8]) -> Result<(), AppendError> {
@@ -312,7 +312,7 @@ impl<'b> BatchBuilder<'b> {
             Some(key) if key.len() < CONTROL_KEY_BYTES_MIN => return Err(EncodeError::NoControlKey),
             _ => {}
         }
-        if value_bytes == 0 { Err(EncodeError::EmptyValue) } else { Ok(()) }
+        if value_bytes == 0 && self.options.control { Err(EncodeError::EmptyValue) } else { Ok(()) }
     }
 }
 

@@ -13,9 +13,8 @@ use crate::error::DecodeError;
 use crate::secrets::Length;
 use std::fmt;
 
-/// Smallest size of a KRaft record: length, attributes, two deltas, key length, value length, one byte of
-/// value, header count.
-const RECORD_BYTES_MIN: usize = 8;
+/// Smallest size of a KRaft record: length, attributes, two deltas, key length, value length, header count.
+const RECORD_BYTES_MIN: usize = 7;
 /// Smallest size of a control record's key.
 pub(super) const CONTROL_KEY_BYTES_MIN: usize = 4;
 
@@ -28,7 +27,7 @@ pub struct Record<'a> {
     pub timestamp: i64,
     /// The key. In a KRaft batch, control records have one and data records have none.
     pub key: Option<&'a [u8]>,
-    /// The value. In a KRaft batch, it is present and not empty.
+    /// The value. In a KRaft batch, it is present. It can be empty only in a log of a program's own records.
     pub value: Option<&'a [u8]>,
 }
 
@@ -183,7 +182,7 @@ impl std::iter::FusedIterator for Records<'_> {}
 /// compared as one number.
 #[inline(always)]
 fn data_record(bytes: &[u8], expected: Front) -> Option<(&[u8], &[u8])> {
-    // Every record has at least eight bytes.
+    // Every record with a byte of value has at least eight bytes.
     #[expect(clippy::little_endian_bytes, reason = "varints begin with their lowest bits")]
     let first = u64::from_le_bytes(*bytes.first_chunk()?);
     // The length, whose lowest bit is the sign; the position of the timestamp delta; and the bytes from there on. The attributes
@@ -282,7 +281,8 @@ fn strict_record(mut reader: Reader<'_>, index: i32, control: bool) -> Result<Ke
         return Err(DecodeError::BadKey);
     };
     let value_length = body.varint()?;
-    if value_length <= 0 {
+    // The decoder of metadata records refuses an empty one.
+    if value_length < i32::from(control) {
         return Err(DecodeError::BadValue);
     }
     let value = body.take(value_length.cast_unsigned() as usize)?;

@@ -83,7 +83,6 @@ fn every_strict_rule_is_checked() {
         ("a key", record(&[0, 0, 0, 2, 7, 2, 9, 0]), BadKey),
         ("an empty key", record(&[0, 0, 0, 0, 2, 9, 0]), BadKey),
         ("null value", record(&[0, 0, 0, 1, 1, 0, 0]), BadValue),
-        ("empty value", record(&[0, 0, 0, 1, 0, 0, 0]), BadValue),
         ("value beyond the record", record(&[0, 0, 0, 1, 20, 9, 0]), Truncated),
         ("headers", record(&[0, 0, 0, 1, 2, 9, 2, 2, 7, 1]), HasHeaders),
         ("headers that end in zero", record(&[0, 0, 0, 1, 2, 9, 2, 2, 7, 0]), HasHeaders),
@@ -94,6 +93,13 @@ fn every_strict_rule_is_checked() {
     for (name, bytes, error) in cases {
         assert_eq!(strict(Attributes::DATA, 1, bytes), Err(*error), "{name}");
     }
+}
+
+#[test]
+fn only_a_data_record_may_be_empty() {
+    assert_eq!(strict(Attributes::DATA, 1, &record(&[0, 0, 0, 1, 0, 0])), Ok(vec![(100, vec![])]));
+    let control = record(&[0, 0, 0, 8, 0, 0, 0, 4, 0, 0]);
+    assert_eq!(strict(Attributes::CONTROL, 1, &control), Err(DecodeError::BadValue));
 }
 
 #[test]

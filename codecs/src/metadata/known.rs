@@ -52,9 +52,6 @@ pub enum NotKnown {
     /// The bytes are not a metadata record.
     #[error("not a metadata record")]
     NotARecord(#[source] DecodeError),
-    /// The value has no bytes, so no batch takes it. [`examine`] reports that as `NotARecord`.
-    #[error("the record is empty")]
-    Empty,
 }
 
 /// Decides whether this build understands the record with this value (frame and body).

@@ -1,31 +1,25 @@
-//! A log without a quorum, for the records of one program: its open, and the removal of its old records.
+//! A log without a quorum, for the records of one program.
 //!
 //! Nobody else has these records, so a record is committed when it is durable. The same rule would let a member of a
 //! quorum commit records that the others remove. So the open refuses each directory that shows a node, a vote, or voters.
 //!
-//! An open creates the directory, and begins an epoch. A removal publishes an empty snapshot, unless the program has snapshots of
-//! its own, and then removes what is before it. A crash between these two steps leaves the old records in the log.
-//! A step that finds the disk full is repeated with the space of the spare file (`lane/log_lane/spare.rs`).
+//! An open creates the directory, and begins an epoch. If it finds the disk full, it is repeated with the space of the spare file
+//! (`lane/log_lane/spare.rs`).
 //!
-//! The caller's thread runs this module. It locks the log's state to set one flag, and removals wait for their turn.
+//! The caller's thread runs this module. It locks the log's state to set one flag.
 
 use crate::files::dir::{MetadataDir, check_path};
 use crate::files::spare::release_spare;
-use crate::lane::shared::ops::{Lend, LogOp};
 use crate::log::handle::MetadataLog;
-use crate::log::loan::Loan;
+use crate::log_state::own_state::OWN_STATE_FILE;
 use crate::recover::decide::decision::recorded_voters;
 use crate::sync::on_lane::on_lane;
 use crate::values::config::{LogConfig, Role};
 use crate::values::engine_error::EngineError;
 use crate::values::error::ErrorKind;
-use crate::values::ids::{Epoch, Offset, SnapshotId};
-use crate::values::outcome::log_error::LogError;
+use crate::values::ids::Epoch;
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::OpenReport;
-use crate::values::outcome::read::Isolation;
-use crate::values::snapshot::error::SnapshotError;
-use kraftlog_codecs::batch::BatchHeader;
 use kraftlog_codecs::names::{BOOTSTRAP_CHECKPOINT, META_PROPERTIES, METADATA_PARTITION_DIR, QUORUM_STATE};
 use kraftlog_io::atomic::create_dir_all_durably;
 use kraftlog_io::task::unblock;
@@ -74,100 +68,6 @@ impl MetadataLog {
 
         open_locked(dir, config).await
     }
-
-    /// Removes the records before `offset` from a log that [is alone](Self::open_alone), and returns the new log start.
-    /// On return, the removal is durable.
-    ///
-    /// The records of one append stay or go together, and only durable ones go. So the log may start below `offset`.
-    /// A file is removed when all its records are. The last segment stays, unless it is larger than the free space.
-    ///
-    /// It works on a full disk, too: the log keeps 1 MiB for that, and for a snapshot of yours.
-    ///
-    /// If you keep a state in [snapshots](Self::create_snapshot), this frees only up to the newest one at or before `offset`, also while you
-    /// write your first one. Otherwise an empty snapshot takes the place of the records: **begin your first snapshot before your first call**.
-    ///
-    /// # Errors
-    /// [`LogError::NotAlone`] for any other log. Those of [`read`](Self::read),
-    /// [`create_snapshot`](Self::create_snapshot), and [`delete_before`](Self::delete_before).
-    ///
-    /// # Cancel safety
-    /// The records may be removed anyway. If not, a replay without an offset may already skip them.
-    pub async fn free_before(&self, offset: Offset) -> Result<Offset, EngineError> {
-        if !self.shared().config.is_alone {
-            return Err(LogError::NotAlone.into());
-        }
-
-        let offset = offset.min(self.durable_end());
-        let _turn = self.shared().snapshots.freeing.lock().await;
-
-        let mut freed = self.free_up_to(offset).await;
-        if freed.as_ref().is_err_and(lacks_space_for_snapshot) {
-            let _loan = Loan::begin(self, Lend::Always).await;
-            freed = self.free_up_to(offset).await;
-        }
-
-        self.refill_spare().await;
-        freed
-    }
-
-    /// Takes free space before another program does. If the log is closed or fenced, its next call says so.
-    async fn refill_spare(&self) {
-        let _ = self.shared().log_queue.push(LogOp::RefillSpare);
-        let _ = self.flush().await;
-    }
-
-    async fn free_up_to(&self, offset: Offset) -> Result<Offset, EngineError> {
-        loop {
-            let start = self.start_offset();
-            match self.replace_by_snapshot(offset).await {
-                // A cleaning may have removed what this one was using. If the error has another cause, the next attempt returns it.
-                Err(_) if self.start_offset() > start => {}
-                freed => return freed,
-            }
-        }
-    }
-
-    async fn replace_by_snapshot(&self, offset: Offset) -> Result<Offset, EngineError> {
-        let has_state = self.shared().own_snapshot().is_some();
-        if !has_state && let Some(id) = self.last_batch_end(offset).await? {
-            let written = async { self.create_snapshot(id).await?.freeze().await };
-            match written.await {
-                Ok(_)
-                | Err(
-                    SnapshotError::AlreadyKnown { .. }
-                    | SnapshotError::Outdated { .. }
-                    | SnapshotError::WouldLoseState { .. },
-                ) => {}
-                Err(error) => return Err(error.into()),
-            }
-        }
-
-        // Also if the log starts there already: an earlier call may have left files.
-        let can_be_start =
-            |id: SnapshotId| id.end_offset <= offset && self.shared().state_before(id).is_none();
-        match self.snapshots().into_iter().rfind(|(id, _)| can_be_start(*id)) {
-            Some((id, _)) => Ok(self.delete_before(id).await?),
-            None => Ok(self.start_offset()),
-        }
-    }
-
-    /// The end of the last batch that is completely below `offset`. `None` if the log has no such batch.
-    async fn last_batch_end(&self, offset: Offset) -> Result<Option<SnapshotId>, EngineError> {
-        if offset <= self.start_offset() {
-            return Ok(None);
-        }
-
-        let last = self.read(offset - 1, Isolation::Uncommitted, 1).await?;
-        let header = BatchHeader::parse(&last.bytes)?;
-        let end_offset = if header.next_offset() == offset.0 { offset } else { Offset(header.base_offset) };
-
-        let epoch = self.epoch_at(end_offset - 1).filter(|_| end_offset > self.start_offset());
-        Ok(epoch.map(|epoch| SnapshotId { end_offset, epoch }))
-    }
-}
-
-fn lacks_space_for_snapshot(error: &EngineError) -> bool {
-    matches!(error.downcast_ref(), Some(SnapshotError::Io(cause)) if cause.kind() == IoErrorKind::NoSpace)
 }
 
 fn check_config(config: &LogConfig) -> Result<(), EngineError> {
@@ -270,9 +170,10 @@ async fn refuse_quorum(disk: &dyn Disk, dir: &Path, config: &LogConfig) -> Resul
 }
 
 async fn refuse_files_of_node(disk: &dyn Disk, dir: &Path) -> Result<(), OpenError> {
-    let vote = dir.join(METADATA_PARTITION_DIR).join(QUORUM_STATE);
+    let [vote, own_vote] =
+        [QUORUM_STATE, OWN_STATE_FILE].map(|name| dir.join(METADATA_PARTITION_DIR).join(name));
 
-    for path in [dir.join(META_PROPERTIES), dir.join(BOOTSTRAP_CHECKPOINT), vote] {
+    for path in [dir.join(META_PROPERTIES), dir.join(BOOTSTRAP_CHECKPOINT), vote, own_vote] {
         if disk.stat(&path).await?.is_some() {
             return Err(OpenError::NotAlone { path });
         }

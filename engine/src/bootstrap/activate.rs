@@ -346,7 +346,7 @@ impl MetadataLog {
     /// See [`activate`](MetadataLog::activate).
     ///
     /// # Panics
-    /// Inside an async context, if the runtime can detect it.
+    /// If it would wait for its own thread, which is that of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor).
     pub fn activate_blocking(
         &self,
         epoch: Epoch,

@@ -1,4 +1,4 @@
-//! The file with which a log that is alone keeps space for the day when its disk is full.
+//! The file with which a log of own records keeps space for the day when its disk is full.
 //!
 //! Only its length matters, and a crash may leave any length. `lane/log_lane/spare.rs` says when it is used.
 

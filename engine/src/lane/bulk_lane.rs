@@ -184,8 +184,9 @@ impl BulkLane {
     /// snapshot. Otherwise a full disk would stay full.
     async fn check_space(&mut self, writer: WriterId, bytes: u64) -> Result<(), SnapshotError> {
         let reserved = self.shared.config.disk_free_bytes_min;
-        // With an empty snapshot, a log that is alone makes room.
-        let is_empty = self.shared.config.is_alone && self.part(writer).len + bytes <= EMPTY_SNAPSHOT_BYTES;
+        // With an empty snapshot, a log of own records makes room.
+        let is_empty =
+            self.shared.config.has_own_records && self.part(writer).len + bytes <= EMPTY_SNAPSHOT_BYTES;
         if reserved == 0 || is_empty {
             return Ok(());
         }
@@ -227,18 +228,21 @@ impl BulkLane {
     async fn store(
         &mut self,
         writer: WriterId,
-        leader: Leader,
+        leader: Option<Leader>,
         hold: Option<Hold>,
     ) -> Result<StoredSnapshot, SnapshotError> {
         // What the log cannot read must not replace it.
         let check_records = self.shared.config.check_records;
         let stored = match self.prepare(writer, check_records).await {
             Ok(prepared) => install_received(&*self.disk, &self.shared, prepared, leader, hold).await,
-            Err(SnapshotError::Damaged { id, fault }) => {
-                Err(SnapshotError::ReceivedDamaged { id, leader, fault })
-            }
             Err(error) => Err(error),
         };
+        let stored = stored.map_err(|error| match (error, leader) {
+            (SnapshotError::Damaged { id, fault }, Some(leader)) => {
+                SnapshotError::ReceivedDamaged { id, leader, fault }
+            }
+            (error, _) => error,
+        });
         match &stored {
             Err(error) if !matches!(error, SnapshotError::Fenced(_)) => self.discard(writer).await,
             // After a failed sync, the next open finds out which name the file has.
@@ -275,9 +279,9 @@ impl BulkLane {
         Ok(())
     }
 
-    /// In a log that is alone, an empty snapshot must not take the place of one with records, or of one that is still written.
+    /// In a log of own records, an empty snapshot must not take the place of one with records, or of one that is still written.
     fn check_keeps_state(&self, prepared: &Prepared) -> Result<(), SnapshotError> {
-        if !self.shared.config.is_alone || prepared.summary().bytes > EMPTY_SNAPSHOT_BYTES {
+        if !self.shared.config.has_own_records || prepared.summary().bytes > EMPTY_SNAPSHOT_BYTES {
             return Ok(());
         }
 
@@ -350,14 +354,15 @@ async fn install_received(
     disk: &dyn Disk,
     shared: &Shared,
     part: Prepared,
-    leader: Leader,
+    leader: Option<Leader>,
     hold: Option<Hold>,
 ) -> Result<StoredSnapshot, SnapshotError> {
     let (id, bytes) = (part.id(), part.summary().bytes);
     let head = inspect(disk, part.path(), bytes).await?;
-    let head = head.map_err(|fault| SnapshotError::ReceivedDamaged { id, leader, fault })?;
+    let head = head.map_err(|fault| SnapshotError::Damaged { id, fault })?;
     let (answer, installed) = oneshot();
-    let snapshot = VerifiedSnapshot { id, bytes, head, received: Some((part, leader.epoch)) };
+    let snapshot =
+        VerifiedSnapshot { id, bytes, head, received: Some((part, leader.map(|leader| leader.epoch))) };
     shared.log_queue.push(LogOp::InstallSnapshot(InstallOp { snapshot, hold, answer }))?;
     let has_replaced_log = shared.answer(installed).await??;
     Ok(StoredSnapshot { id, bytes, has_replaced_log })

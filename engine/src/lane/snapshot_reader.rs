@@ -21,8 +21,10 @@ use crate::values::ids::SnapshotId;
 use crate::values::snapshot::error::SnapshotError;
 use crate::values::snapshot::fault::SnapshotFault;
 use crate::values::snapshot::head::{Quorums, SnapshotHead};
+use bytes::Bytes;
 use futures_channel::mpsc::{Receiver, SendError, Sender, channel};
 use futures_util::{SinkExt, StreamExt};
+use kraftlog_codecs::batch::RecordPosition;
 use kraftlog_io::{Disk, OpenHow};
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -41,10 +43,13 @@ enum Item {
 pub struct SnapshotReader {
     id: SnapshotId,
     file: FileId,
+    path: PathBuf,
     len: u64,
     head: SnapshotHead,
     /// The header batch, until it is returned.
     first: Option<SnapshotBatch>,
+    /// The batch from which `next_bytes` has returned the records before this place.
+    begun: Option<(SnapshotBatch, RecordPosition)>,
     stream: Stream,
     shared: Weak<Shared>,
 }
@@ -73,12 +78,22 @@ impl SnapshotReader {
         let lane_path = path.clone();
         shared.spawn_reader(async move |disk| lane(&*disk, lane_path, len, sender).await)?;
         let mut stream = Stream { items, ending: Arc::clone(&shared.ending), ended: None };
-        let invalid = |fault| SnapshotError::Invalid { path, fault };
+        let invalid = |fault| SnapshotError::Invalid { path: path.clone(), fault };
         let Some(first) = stream.next().await? else {
             return Err(invalid(SnapshotFault::NoHeader { len }));
         };
         let head = SnapshotHead::read(&first.view(), len, Quorums::Known).map_err(invalid)?;
-        Ok(SnapshotReader { id, file, len, head, first: Some(first), stream, shared: Arc::downgrade(shared) })
+        Ok(SnapshotReader {
+            id,
+            file,
+            path,
+            len,
+            head,
+            first: Some(first),
+            begun: None,
+            stream,
+            shared: Arc::downgrade(shared),
+        })
     }
 
     /// The id of the snapshot. It contains the state below `id().end_offset`.
@@ -126,6 +141,36 @@ impl SnapshotReader {
             shared.snapshots.read_failed(self.file, error);
         }
         next
+    }
+
+    /// The value of the next record, without a copy. One after the other, they are the bytes of
+    /// [`write_all`](crate::snapshot::SnapshotWriter::write_all). `None` if the file has ended *and is complete*.
+    ///
+    /// # Errors
+    /// Those of [`next_batch`](Self::next_batch).
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, no bytes are lost.
+    pub async fn next_bytes(&mut self) -> Result<Option<Bytes>, SnapshotError> {
+        loop {
+            if let Some((batch, place)) = &mut self.begun {
+                let position = batch.position();
+                let fault = |cause| SnapshotFault::BadBatch { position, cause };
+                let invalid = |cause| SnapshotError::Invalid { path: self.path.clone(), fault: fault(cause) };
+
+                let mut records = batch.records().map_err(invalid)?;
+                records.skip_to(*place);
+                if let Some(record) = records.next().transpose().map_err(invalid)? {
+                    *place = records.position();
+                    return Ok(Some(batch.bytes().slice_ref(record.payload())));
+                }
+            }
+
+            // The lane can use the memory of that batch again.
+            self.begun = None;
+            let Some(batch) = self.next_batch().await? else { return Ok(None) };
+            self.begun = (!batch.is_control()).then(|| (batch, RecordPosition::default()));
+        }
     }
 }
 

@@ -15,6 +15,7 @@ use crate::sync::semaphore::Permit;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::append::{AppendError, Appended};
 use crate::values::outcome::election_error::ElectionError;
+use std::ops::RangeInclusive;
 
 /// A leader's call: its epoch, and the failures that were received when it began.
 #[derive(Clone, Copy)]
@@ -136,7 +137,7 @@ impl MetadataLog {
     /// Those of [`append_records`](MetadataLog::append_records) and [`Ticket::durable`].
     ///
     /// # Panics
-    /// Inside an async context, if the runtime can detect it.
+    /// If it would wait for its own thread, which is that of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor).
     pub fn append_records_and_wait<R: AsRef<[u8]>>(
         &self,
         epoch: Epoch,
@@ -163,7 +164,7 @@ impl MetadataLog {
     /// Those of [`append_as_leader`](MetadataLog::append_as_leader) and [`Ticket::durable`].
     ///
     /// # Panics
-    /// Inside an async context, if the runtime can detect it.
+    /// If it would wait for its own thread, which is that of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor).
     pub fn append_and_wait(&self, epoch: Epoch, batch: Vec<u8>) -> Result<Appended, AppendError> {
         let leader = self.as_leader(epoch);
         let batch = self.check_leader_batch(batch)?;
@@ -238,32 +239,42 @@ impl MetadataLog {
         self.enqueue(permit, |tail| leader.push(tail, batch, allow))
     }
 
-    /// Queues one batch at the offset that the caller assigned, as the adapter for Kafka's own Raft needs it. That caller decides
-    /// itself who may append: this call does not look at `quorum-state`. Offset and epoch of the batch are replaced.
+    /// Queues one complete batch at the offset that your consensus has assigned, as a port of Kafka's Raft does. Offset and epoch of
+    /// the batch are replaced. You decide who may append: this call does not look at `quorum-state`.
     ///
     /// # Errors
     /// [`AppendError::Gap`] or [`AppendError::Overlap`] if `base` is not the log end (after all that is queued),
     /// [`AppendError::EpochGoesDown`] if `epoch` is below the newest one. [`AppendError::EarlierFailed`] as for
     /// [`append_as_leader`](MetadataLog::append_as_leader).
-    #[doc(hidden)]
     pub fn append_at(&self, base: Offset, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, AppendError> {
         let known = self.shared().failures_received.now();
         let mut batch = self.check_leader_batch(batch)?;
         let permit = self.take_permit(batch.bytes.len())?;
         self.enqueue(permit, |tail| {
-            let order = &*tail.order;
-            check_continues(order.next, order.last_epoch, base, epoch)?;
-            if self.shared().config.is_alone && epoch > order.last_epoch {
-                return Err(AppendError::Alone);
-            }
-            // A caller that has truncated the log knows what became of its appends.
-            if let Some(failure) = &order.failure
-                && !matches!(**failure.error(), AppendError::Truncated)
-            {
-                failure.refuse_if_unknown(epoch, known)?;
-            }
+            self.check_place(tail.order, base, epoch..=epoch, known)?;
             tail.push_batch(&mut batch, epoch)
         })
+    }
+
+    /// Whether batches of these epochs may begin at `base`, for a caller that assigns the offsets itself.
+    pub(super) fn check_place(
+        &self,
+        order: &Order,
+        base: Offset,
+        epochs: RangeInclusive<Epoch>,
+        known: KnownFailures,
+    ) -> Result<(), AppendError> {
+        check_continues(order.next, order.last_epoch, base, *epochs.start())?;
+        if self.shared().config.is_alone && *epochs.end() > order.last_epoch {
+            return Err(AppendError::Alone);
+        }
+        match &order.failure {
+            // A caller that has truncated the log knows what became of its appends.
+            Some(failure) if !matches!(**failure.error(), AppendError::Truncated) => {
+                failure.refuse_if_unknown(*epochs.start(), known)
+            }
+            _ => Ok(()),
+        }
     }
 
     pub(crate) fn take_permit(&self, bytes: usize) -> Result<Permit, AppendError> {

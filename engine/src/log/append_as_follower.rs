@@ -124,7 +124,7 @@ impl MetadataLog {
             order.last_epoch = last_epoch;
             // A node that follows a newer leader leads no older epoch.
             order.end_leadership();
-            Ok(tail.push_fetched(bytes, batches, answered.map(|answered| answered.high_watermark)))
+            Ok(tail.push_placed(bytes, batches, answered.map(|answered| answered.high_watermark)))
         });
         match queued {
             Ok(ticket) => Ok(FollowerAppend::Queued(ticket)),

@@ -95,7 +95,7 @@ impl Tail<'_> {
     }
 
     /// Queues batches that have their offsets. There is at least one.
-    pub(super) fn push_fetched(
+    pub(super) fn push_placed(
         &mut self,
         bytes: Vec<u8>,
         batches: Vec<BatchSummary>,

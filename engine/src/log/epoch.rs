@@ -75,7 +75,7 @@ impl MetadataLog {
     /// Those of [`become_leader`](MetadataLog::become_leader).
     ///
     /// # Panics
-    /// Inside an async context, if the runtime can detect it.
+    /// If it would wait for its own thread, which is that of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor).
     pub fn become_leader_blocking(
         &self,
         epoch: Epoch,

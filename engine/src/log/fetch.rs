@@ -194,7 +194,7 @@ impl MetadataLog {
             }
             FetchAnswer::Snapshot(id) => {
                 self.check_follows(leader)?;
-                match check_received(self.shared(), id, leader.epoch) {
+                match check_received(self.shared(), id, Some(leader.epoch)) {
                     // The leader has no newer epoch before the end of the snapshot, so these records diverge.
                     Err(SnapshotError::Diverged { .. }) => {
                         let end = EpochEnd { epoch: id.epoch, end_offset: id.end_offset };

@@ -262,7 +262,8 @@ impl MetadataLog {
     }
 
     /// Everything below is committed, as far as [`update_high_watermark`](MetadataLog::update_high_watermark) was told.
-    /// Reads and replays go by it. After open it is the end of the newest snapshot, or else the log start. In a log that
+    /// Reads and replays go by it. After open it is the end of the newest snapshot, or else the log start. With
+    /// [your own records](crate::LogConfig::for_own_records), it is the [`committed_end`](MetadataLog::committed_end) then. In a log that
     /// [is alone](MetadataLog::open_alone), it is the durable end.
     #[doc(alias("commit index"))]
     pub fn high_watermark(&self) -> Offset {
@@ -330,13 +331,10 @@ impl MetadataLog {
         self.shared().log_state.with(LogState::durable_position)
     }
 
-    /// The leader epoch in which the record at `offset` was written. `None` if the log does not have it any more, or not
-    /// yet.
+    /// The leader epoch in which the record at `offset` was written. The log also knows that of the last record before its start. `None` for
+    /// older records, and from the log end on.
     pub fn epoch_at(&self, offset: Offset) -> Option<Epoch> {
-        self.shared().log_state.with(|state| {
-            let is_there = offset < state.ends().end;
-            state.epochs().at(offset).filter(|_| is_there)
-        })
+        self.shared().log_state.with(|state| state.epoch_at(offset))
     }
 
     /// Where `epoch` ends in this log.

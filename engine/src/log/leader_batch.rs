@@ -8,7 +8,6 @@ use kraftlog_codecs::batch::{
     AppendError as BuildError, Batch, BatchBuilder, BatchOptions, HEADER_BYTES, data_record_bytes,
 };
 use kraftlog_codecs::error::DecodeError;
-use kraftlog_codecs::metadata::NotKnown;
 
 /// Exactly one batch, which has passed all checks of a leader.
 pub(crate) struct LeaderBatch {
@@ -48,28 +47,7 @@ impl LeaderBatch {
         let likely_bytes = batch_bytes_if_equal(first_bytes, &records);
         let mut bytes = Vec::with_capacity(likely_bytes.min(config.batch_bytes_max));
 
-        let options =
-            BatchOptions { bytes_max: config.batch_bytes_max, ..BatchOptions::data(0, epoch.0, timestamp) };
-        let mut builder = BatchBuilder::new(&mut bytes, options);
-        let mut records = records.enumerate();
-        while let Some((index, record)) = records.next() {
-            if let Err(error) = builder.append(None, record.as_ref()) {
-                return Err(not_built(config, index, &error, records));
-            }
-        }
-
-        let header = builder.finish();
-        if header.records_count > config.batch_records_max {
-            return Err(too_large(config, bytes.len(), header.records_count));
-        }
-        check_fits_segment(bytes.len(), config.segment_bytes_max)?;
-
-        let summary = if config.check_records {
-            check_records(config, &Batch::parse(&bytes).map_err(bad_batch)?)?
-        } else {
-            // The builder has checked all the rest.
-            BatchSummary { header, effects: None }
-        };
+        let summary = build_at_end(&mut bytes, config, epoch, timestamp, records)?;
         Ok(LeaderBatch::new(bytes, summary))
     }
 
@@ -83,6 +61,40 @@ impl LeaderBatch {
     }
 }
 
+/// Adds one batch with the base offset 0 to `bytes`. There is at least one record.
+#[inline]
+pub(super) fn build_at_end<R: AsRef<[u8]>>(
+    bytes: &mut Vec<u8>,
+    config: &LogConfig,
+    epoch: Epoch,
+    timestamp: i64,
+    records: impl Iterator<Item = R>,
+) -> Result<BatchSummary, AppendError> {
+    let start = bytes.len();
+    let options =
+        BatchOptions { bytes_max: config.batch_bytes_max, ..BatchOptions::data(0, epoch.0, timestamp) };
+    let mut builder = BatchBuilder::new(bytes, options);
+    let mut records = records.enumerate();
+    while let Some((index, record)) = records.next() {
+        if let Err(error) = builder.append(None, record.as_ref()) {
+            return Err(not_built(config, index, &error, records));
+        }
+    }
+
+    let header = builder.finish();
+    if header.records_count > config.batch_records_max {
+        return Err(too_large(config, header.size(), header.records_count));
+    }
+    check_fits_segment(header.size(), config.segment_bytes_max)?;
+
+    if config.check_records {
+        check_records(config, &Batch::parse(&bytes[start..]).map_err(bad_batch)?)
+    } else {
+        // The builder has checked all the rest.
+        Ok(BatchSummary { header, effects: None })
+    }
+}
+
 #[inline]
 pub(super) fn check_fits_segment(bytes: usize, segment_bytes_max: u64) -> Result<(), AppendError> {
     if bytes as u64 > segment_bytes_max {
@@ -92,7 +104,7 @@ pub(super) fn check_fits_segment(bytes: usize, segment_bytes_max: u64) -> Result
 }
 
 /// Enough space for a batch of these records, if each one has `value_bytes`.
-fn batch_bytes_if_equal(value_bytes: usize, records: &impl Iterator) -> usize {
+pub(super) fn batch_bytes_if_equal(value_bytes: usize, records: &impl Iterator) -> usize {
     let (count, _) = records.size_hint();
     let record_bytes = data_record_bytes(i32::try_from(count).unwrap_or(i32::MAX), value_bytes);
     record_bytes.saturating_mul(count).saturating_add(HEADER_BYTES)
@@ -145,8 +157,9 @@ fn not_built<R: AsRef<[u8]>>(
             }
             too_large(config, bytes, number(last + 1))
         }
-        // The builder has no other reason to refuse a data record without a key.
-        BuildError::Encode(_) => AppendError::BadRecord { index, cause: NotKnown::Empty },
+        BuildError::Encode(cause) => {
+            unreachable!("the builder takes each data record without a key: {cause}")
+        }
     }
 }
 

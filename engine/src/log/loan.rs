@@ -1,4 +1,4 @@
-//! The use of the spare file of a log that is alone, by a call that makes room on a full disk.
+//! The use of the spare file of a log of own records, by a call that makes room on a full disk.
 
 use crate::lane::shared::ops::{Lend, LogOp};
 use crate::log::handle::MetadataLog;

@@ -9,6 +9,10 @@ pub(crate) mod append;
 pub(crate) mod read;
 pub(crate) mod replay;
 
+pub(crate) mod entries;
+pub(crate) mod free;
+pub(crate) mod own_state;
+
 pub(crate) mod close;
 pub(crate) mod election;
 pub(crate) mod epoch;

@@ -62,7 +62,7 @@ impl MetadataLog {
     /// Those of [`open`](MetadataLog::open).
     ///
     /// # Panics
-    /// Inside an async context, if the runtime can detect it.
+    /// If it would wait for its own thread, which is that of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor).
     pub fn open_blocking(
         dir: MetadataDir,
         config: LogConfig,

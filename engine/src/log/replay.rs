@@ -298,7 +298,7 @@ impl Replay {
     /// Those of [`next`](Self::next).
     ///
     /// # Panics
-    /// Inside an async context, if the runtime can detect it.
+    /// If it would wait for its own thread, which is that of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor).
     pub fn next_blocking(&mut self) -> Result<Replayed, LogError> {
         let log = self.log.clone();
         block_on(&*log.shared().rt, self.next())
@@ -527,15 +527,7 @@ impl Replay {
 
     /// The id of a snapshot of everything below `end`.
     fn id_at(&self, end: Offset) -> SnapshotId {
-        let shared = self.log.shared();
-        let in_log = self.log.epoch_at(end - 1);
-        // If the log starts at `end`, only the snapshot before it has the epoch.
-        let in_snapshot = || {
-            let snapshots = shared.snapshots.all();
-            snapshots.iter().rfind(|(id, _)| id.end_offset == end).map(|(id, _)| id.epoch)
-        };
-        let epoch = in_log.or_else(in_snapshot).unwrap_or(Epoch::ZERO);
-        SnapshotId { end_offset: end, epoch }
+        SnapshotId { end_offset: end, epoch: self.log.epoch_at(end - 1).unwrap_or(Epoch::ZERO) }
     }
 }
 

@@ -12,7 +12,8 @@ impl MetadataLog {
     /// end. If the log ends at or below `offset`, it does not change.
     ///
     /// From the call on, no append is accepted until the answer, and appends that wait fail with
-    /// [`AppendError::Truncated`](crate::bare_log::AppendError::Truncated).
+    /// [`AppendError::Truncated`](crate::bare_log::AppendError::Truncated). In a log of [your own records](crate::LogConfig::for_own_records),
+    /// they are written first.
     ///
     /// # Errors
     /// [`LogError::Committed`], `IsLeader`, `Damaged`, and `NotTruncated` leave the log unchanged. After `Fenced`, the next open finds its end.

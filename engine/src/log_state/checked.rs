@@ -47,7 +47,7 @@ impl BatchSummary {
                 match examine(value) {
                     // Open leaves records that cannot be decoded to the reader of the log.
                     Ok(_) => {}
-                    Err(NotKnown::NotARecord(_)) if reading == Reading::AsOpen => {}
+                    Err(NotKnown::NotARecord(_)) if reading == Reading::AsOpen && !value.is_empty() => {}
                     Err(cause) => return Err(AppendError::BadRecord { index, cause }),
                 }
             }

@@ -435,6 +435,14 @@ impl LogState {
         if offset == self.start { Some(self.epoch_before) } else { self.epochs.at(offset - 1) }
     }
 
+    /// The epoch of a record of the log, or of the last one of the snapshot before it.
+    pub(crate) fn epoch_at(&self, offset: Offset) -> Option<Epoch> {
+        if offset < Offset::ZERO || offset != self.start - 1 {
+            return self.epochs.at(offset).filter(|_| offset < self.end);
+        }
+        self.snapshots.known().rfind(|(id, _)| id.end_offset == self.start).map(|(id, _)| id.epoch)
+    }
+
     /// The last epoch and the end of the log.
     pub(crate) fn position(&self) -> EpochEnd {
         EpochEnd { epoch: self.last_epoch(), end_offset: self.end }

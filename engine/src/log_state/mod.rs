@@ -12,6 +12,7 @@ pub(crate) mod epochs;
 pub(crate) mod log;
 mod majority;
 pub(crate) mod marks;
+pub(crate) mod own_state;
 pub(crate) mod recent;
 pub(crate) mod removal;
 pub(crate) mod replicas;

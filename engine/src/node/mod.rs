@@ -280,7 +280,7 @@ impl Node {
     /// See [`MetadataLog::open`].
     ///
     /// # Panics
-    /// Inside an async context, if the runtime can detect it.
+    /// If it would wait for its own thread, which is that of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor).
     pub fn open_log_blocking(&self) -> Result<(MetadataLog, OpenReport), OpenError> {
         MetadataLog::open_blocking(self.metadata_dir(), self.log_config())
     }

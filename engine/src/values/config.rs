@@ -128,6 +128,8 @@ pub struct LogConfig {
     pub retention_hold: Option<RetentionHold>,
     /// Set by [`open_alone`](crate::MetadataLog::open_alone).
     pub(crate) is_alone: bool,
+    /// Set by [`for_own_records`](Self::for_own_records) and by `open_alone`: no Kafka reads the snapshots, so they may be empty.
+    pub(crate) has_own_records: bool,
 }
 
 impl Default for LogConfig {
@@ -157,6 +159,7 @@ impl Default for LogConfig {
             load_threads: None,
             retention_hold: None,
             is_alone: false,
+            has_own_records: false,
         }
     }
 }
@@ -168,13 +171,15 @@ pub const SEGMENT_BYTES_MAX: u64 = i32::MAX as u64;
 pub(crate) const ANSWER_BYTES_MAX: usize = 8 << 20;
 
 impl LogConfig {
-    /// The options for a log whose records are not Kafka's. See [`MetadataLog::open_alone`](crate::MetadataLog::open_alone).
+    /// The options for a log whose records are not Kafka's: that of [`open_alone`](crate::MetadataLog::open_alone), or the
+    /// [store of a Raft library](crate::MetadataLog#the-store-of-a-raft-library).
     ///
-    /// A record can have any bytes, but must not be empty. There is no retention, so only your calls remove records.
+    /// A record can have any bytes, or none. There is no retention, so only your calls remove records.
     /// A segment has 8 MiB, because space becomes free only in whole segments. For a larger batch, raise
     /// [`segment_bytes_max`](Self::segment_bytes_max) together with [`batch_bytes_max`](Self::batch_bytes_max).
     pub fn for_own_records() -> LogConfig {
         LogConfig {
+            has_own_records: true,
             check_records: false,
             retention_bytes: None,
             retention_ms: None,

@@ -114,6 +114,25 @@ impl SnapshotId {
     }
 }
 
+/// Where a new snapshot ends. An [`Offset`] converts into it, and the log then finds the epoch. So does a [`SnapshotId`], whose epoch the log checks.
+#[derive(Debug, Clone, Copy)]
+pub struct SnapshotEnd {
+    pub(crate) offset: Offset,
+    pub(crate) epoch: Option<Epoch>,
+}
+
+impl From<Offset> for SnapshotEnd {
+    fn from(offset: Offset) -> SnapshotEnd {
+        SnapshotEnd { offset, epoch: None }
+    }
+}
+
+impl From<SnapshotId> for SnapshotEnd {
+    fn from(id: SnapshotId) -> SnapshotEnd {
+        SnapshotEnd { offset: id.end_offset, epoch: Some(id.epoch) }
+    }
+}
+
 impl Ord for SnapshotId {
     fn cmp(&self, other: &SnapshotId) -> std::cmp::Ordering {
         (self.epoch, self.end_offset).cmp(&(other.epoch, other.end_offset))

@@ -34,8 +34,8 @@ type TaskFn = Box<dyn FnOnce() -> LocalFuture<'static, ()> + Send>;
 /// - **Keep the runtime running** while a log is open. Appends and the close wait for it, also those of other threads. After three seconds
 ///   without a turn, a thread appends until the runtime runs again. An append that is in the ring waits for 30 seconds. Then it has an
 ///   unknown outcome, which fences the log, and the directory stays locked until the process ends.
-/// - **Make no blocking call of kraftlog on its thread** until the runtime is dropped. Such a call panics, because
-///   it could wait for ever.
+/// - **Make no blocking call of that log on its thread** until the runtime is dropped. Such a call panics, because
+///   it could wait for ever. So does [`block_on`](crate::rt::block_on) if its future is not ready.
 /// - If the runtime is dropped, the log continues on a thread. An append that is in the ring at that moment has an unknown outcome,
 ///   which fences the log.
 #[derive(Clone)]

@@ -65,7 +65,7 @@ impl Driver {
     /// Runs a lane to its end, and then everything that is still in flight.
     pub(crate) fn run(self, lane: LocalFuture<'static, ()>) {
         if let Some(lane) = self.run_until_stopped(lane) {
-            executor::block_on(lane);
+            executor::run_lane(lane);
         }
     }
 

@@ -277,15 +277,8 @@ fn no_command_reads_a_store_by_itself() {
 fn no_example_uses_a_hidden_name_or_a_tool() {
     for file in files(&root().join("engine/examples"), ".rs") {
         let text = std::fs::read_to_string(&file).expect("text");
-        let hidden = [
-            "internal::",
-            ".follower(",
-            ".campaign(",
-            ".learn(",
-            ".announcement(",
-            ".append_at(",
-            ".append_leader_change(",
-        ];
+        let hidden =
+            ["internal::", ".follower(", ".campaign(", ".learn(", ".announcement(", ".append_leader_change("];
         let of_tools =
             ["offline", "check", "verify", "repair", "restore"].map(|tool| format!("kraftlog::{tool}"));
 

@@ -5,11 +5,12 @@
 //! Several batches can be in memory: the one that is read, those that wait for the caller, and those that the caller keeps. The memory
 //! of a large batch is used again after the caller has dropped it.
 
-use crate::files::snapshot::complete::{BatchScan, SnapshotSummary, Step};
+use crate::files::snapshot::complete::{BatchScan, SnapshotSummary, Step, check_crc};
 use crate::values::snapshot::fault::SnapshotFault;
 use crate::values::snapshot::head::SnapshotHead;
 use bytes::{Bytes, BytesMut};
-use kraftlog_codecs::batch::{Batch, BatchHeader, Records};
+use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batch, BatchHeader, CRC_FROM, Records};
+use kraftlog_codecs::crc;
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::metadata::examine;
 use kraftlog_codecs::secrets::Length;
@@ -73,7 +74,7 @@ impl SnapshotBatch {
     }
 }
 
-/// Batches that may wait for the consumer. A batch has up to 8 MiB, and with more of them the CPU cache would not keep one until
+/// Batches that may wait for the consumer. A batch usually has up to 8 MiB, and with more of them the CPU cache would not keep one until
 /// it is used.
 pub(crate) const BATCHES_AHEAD: usize = 1;
 /// Most large batches whose memory is remembered: those that wait for the consumer, and two more.
@@ -94,13 +95,15 @@ pub(crate) struct Batches<'a> {
     /// What was read and not returned.
     buf: BytesMut,
     read: u64,
+    /// The position of the last batch for which [`check_if_large`] was called.
+    checked: Option<u64>,
     lent: VecDeque<Bytes>,
 }
 
 impl<'a> Batches<'a> {
     pub(crate) fn new(file: &'a dyn File, len: u64) -> Batches<'a> {
         let (scan, buf) = (BatchScan::new(len), BytesMut::new());
-        Batches { file, len, scan, buf, read: 0, lent: VecDeque::new() }
+        Batches { file, len, scan, buf, read: 0, checked: None, lent: VecDeque::new() }
     }
 
     /// For a reader that judges the control records itself.
@@ -126,6 +129,13 @@ impl<'a> Batches<'a> {
                 Ok(Step::More) => {}
                 Err(fault) => return Ok(Err(fault)),
             }
+            if let Some(header) = self.scan.open_header()
+                && self.checked.replace(position) != Some(position)
+                && let Err(fault) = check_if_large(self.file, position, &header).await?
+            {
+                return Ok(Err(fault));
+            }
+
             let left = usize::try_from(self.len - self.read).unwrap_or(usize::MAX);
             let piece = READ_BYTES.min(left);
             // Reserve space for the complete batch and this piece at once. The scan has compared the size of the batch with
@@ -167,6 +177,25 @@ impl<'a> Batches<'a> {
         self.buf = for_read(old, room, self.read - had.len() as u64);
         self.buf.extend_from_slice(&had);
     }
+}
+
+/// Compares the CRC of a batch that is larger than those of Kafka, before a reader takes memory for it. One wrong bit in a length can ask for 1 GiB.
+pub(crate) async fn check_if_large(
+    file: &dyn File,
+    position: u64,
+    header: &BatchHeader,
+) -> Result<Result<(), SnapshotFault>, IoError> {
+    if header.size() <= BATCH_BYTES_MAX {
+        return Ok(Ok(()));
+    }
+
+    let (mut buf, mut sum) = (BytesMut::new(), 0);
+    for from in (CRC_FROM..header.size()).step_by(READ_BYTES) {
+        buf.clear();
+        buf = file.read_at(position + from as u64, READ_BYTES.min(header.size() - from), buf).await?;
+        sum = crc::extend(sum, &buf);
+    }
+    Ok(check_crc(header, position, sum))
 }
 
 /// Checks a complete snapshot file of another node, and that this build can read every record.

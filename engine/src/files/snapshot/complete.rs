@@ -105,8 +105,8 @@ impl FileCheck {
         if size > self.left() {
             return Err(SnapshotFault::Truncated { position: self.position, size, left: self.left() });
         }
-        // Readers keep a batch in memory before they know its CRC. Neither Kafka nor this library writes a larger one.
-        if size > BATCH_BYTES_MAX as u64 {
+        // Each reader keeps the header batch in memory before it knows its CRC.
+        if is_first && size > BATCH_BYTES_MAX as u64 {
             return Err(SnapshotFault::BatchTooLarge { position: self.position, size });
         }
         Ok(header)
@@ -258,6 +258,11 @@ impl BatchScan {
     /// The contents of the header batch, after the first `Batch`.
     pub(crate) fn head(&self) -> Option<&SnapshotHead> {
         self.check.head.as_ref()
+    }
+
+    /// The header of the batch that is not complete yet.
+    pub(crate) fn open_header(&self) -> Option<BatchHeader> {
+        self.open.as_ref().map(|open| open.header)
     }
 
     /// Bytes that the current batch needs in addition to `have`, at least 1.

@@ -2,9 +2,9 @@
 //!
 //! A file has a header batch, data batches, and a footer batch. Offsets start at 0 in each file. Every batch
 //! has the epoch of the snapshot and the time at which the batch was started. The records of one call are
-//! always in one batch. Records of several calls share a batch while they fit into 8 MiB. The records that do
+//! in one batch if they fit. Records of several calls share a batch while they fit into 8 MiB. The records that do
 //! not fit any more get a batch of their own, because Kafka's writer completes all batches when one is full,
-//! also the one that it has just started.
+//! also the one that it has just started. It refuses more than 8 MiB in a call; here they are divided, and a larger record is a batch of its own.
 //!
 //! The encoder keeps one incomplete batch in memory, returns complete ones, and does no I/O.
 
@@ -23,6 +23,12 @@ use std::fmt;
 /// Bytes of a record in addition to its value, its lengths, and its offset: attributes, timestamp delta, null
 /// key, header count.
 const RECORD_FIXED_BYTES: usize = 4;
+/// More than a batch of one record has in addition to its value.
+const RECORD_ROOM_BYTES: usize = 128;
+/// The length of a batch has 31 bits.
+const VALUE_BYTES_MAX: usize = i32::MAX as usize - RECORD_ROOM_BYTES;
+/// A batch with a stream of bytes ends at about this size. The CPU cache keeps it from its copy until its CRC.
+const STREAM_BATCH_BYTES: usize = 1 << 20;
 
 /// The contents of the first batch of a new snapshot.
 #[derive(Debug, Clone)]
@@ -86,46 +92,47 @@ impl SnapshotEncoder {
         self
     }
 
-    /// Adds encoded metadata records. If they do not fit into the incomplete batch, returns this batch and
-    /// one with only the new records. A new batch gets the time `now()`.
+    /// Adds encoded records. If they do not fit into the incomplete batch, returns this batch and
+    /// those with only the new records. A new batch gets the time `now()`.
     ///
     /// # Errors
-    /// [`EncodeRefusal`]; nothing changed.
+    /// [`EncodeRefusal::RecordTooLarge`]; nothing changed.
     pub fn append<R: AsRef<[u8]>>(
         &mut self,
         records: &[R],
         now: impl Fn() -> i64,
     ) -> Result<Option<Vec<u8>>, EncodeRefusal> {
-        if let Some(index) = records.iter().position(|record| record.as_ref().is_empty()) {
-            return Err(EncodeRefusal::EmptyRecord { index });
-        }
-        if records.is_empty() {
+        let values = || records.iter().map(AsRef::as_ref);
+        if !self.completes_batch(records) {
+            values().for_each(|value| self.put_record(value, &now));
             return Ok(None);
         }
-        let bytes = self.bytes_of(records);
-        let mut complete = None;
-        let mut alone = false;
-        if self.open.len().max(HEADER_BYTES) + bytes > self.bytes_max {
-            // As in Kafka, the size is computed for the offsets in the incomplete batch, not for those in a
-            // new one.
-            if HEADER_BYTES + bytes > self.bytes_max {
-                let (bytes, bytes_max) = (HEADER_BYTES + bytes, self.bytes_max);
-                return Err(EncodeRefusal::BatchTooLarge { bytes, bytes_max });
+        if let Some(value) = values().find(|value| value.len() > VALUE_BYTES_MAX) {
+            return Err(EncodeRefusal::RecordTooLarge { bytes: value.len(), bytes_max: VALUE_BYTES_MAX });
+        }
+
+        let mut complete = self.close_batch().unwrap_or_default();
+        for value in values() {
+            if self.completes_batch(&[value]) {
+                complete.extend(self.close_batch().unwrap_or_default());
             }
-            complete = self.close_batch();
-            alone = complete.is_some();
+            self.put_record(value, &now);
         }
-        if self.open.is_empty() {
-            self.open.resize(HEADER_BYTES, 0);
-            self.opened_at = now();
+        complete.extend(self.close_batch().unwrap_or_default());
+        Ok(Some(complete))
+    }
+
+    /// Adds one record with the first of these bytes, and takes them from the slice. Returns the batch if it is complete.
+    pub(crate) fn append_bytes(&mut self, bytes: &mut &[u8], now: impl Fn() -> i64) -> Option<Vec<u8>> {
+        let room = STREAM_BATCH_BYTES.saturating_sub(self.open.len());
+        let (value, rest) = bytes.split_at(room.min(bytes.len()));
+        *bytes = rest;
+
+        if !value.is_empty() {
+            self.open.reserve(room + RECORD_ROOM_BYTES);
+            self.put_record(value, now);
         }
-        for record in records {
-            self.put_record(record.as_ref());
-        }
-        if alone {
-            complete.get_or_insert_default().extend(self.close_batch().unwrap_or_default());
-        }
-        Ok(complete)
+        if value.len() == room { self.close_batch() } else { None }
     }
 
     /// Gives a caller's batch of `count` records the next offsets. Returns the batch that was incomplete, which comes before it.
@@ -139,7 +146,8 @@ impl SnapshotEncoder {
 
     /// True if [`append`](Self::append) of these records would complete a batch.
     pub fn completes_batch<R: AsRef<[u8]>>(&self, records: &[R]) -> bool {
-        self.count > 0 && self.open.len() + self.bytes_of(records) > self.bytes_max
+        // As in Kafka, the size is computed for the offsets in the incomplete batch, not for those in a new one.
+        !records.is_empty() && self.open.len().max(HEADER_BYTES) + self.bytes_of(records) > self.bytes_max
     }
 
     /// Ends the snapshot. Returns the last batches, including the footer.
@@ -161,7 +169,12 @@ impl SnapshotEncoder {
         (self.count..).zip(records).map(record_bytes).sum()
     }
 
-    fn put_record(&mut self, value: &[u8]) {
+    fn put_record(&mut self, value: &[u8], now: impl Fn() -> i64) {
+        if self.open.is_empty() {
+            self.open.resize(HEADER_BYTES, 0);
+            self.opened_at = now();
+        }
+
         let out = &mut self.open;
         out.put_varint(length(body_bytes(self.count, value.len())));
         out.put_u8(0);
@@ -179,7 +192,7 @@ impl SnapshotEncoder {
             return None;
         }
         let mut batch = std::mem::take(&mut self.open);
-        assert!(batch.len() <= self.bytes_max, "batch of {} bytes, at most {}", batch.len(), self.bytes_max);
+        assert!(batch.len() <= self.bytes_max || self.count == 1, "a batch of {} bytes", batch.len());
         let mut header = BatchHeader {
             base_offset: self.next_offset,
             batch_length: length(batch.len() - LENGTH_OVERHEAD),
@@ -219,7 +232,7 @@ fn varint_bytes(length_value: usize) -> usize {
     varint::size_u32(varint::zigzag32(length(length_value)))
 }
 
-/// The limit of a batch keeps every length far below 2^31.
+/// No batch with a longer value is built.
 fn length(bytes: usize) -> i32 {
     i32::try_from(bytes).unwrap_or(i32::MAX)
 }

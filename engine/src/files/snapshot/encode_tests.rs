@@ -96,17 +96,16 @@ fn at_kraft_version_0_the_header_batch_has_one_record() {
 }
 
 #[test]
-fn records_that_do_not_fit_into_one_batch_are_refused_and_change_nothing() {
-    let mut out = Vec::new();
+fn records_that_do_not_fit_into_one_batch_are_divided() {
     let head = Head { last_contained_log_timestamp: 0, kraft_version: 0, voters: None };
-    let mut encoder = SnapshotEncoder::new(Epoch(1), &head, 0, &mut out).with_batch_bytes_max(200);
+    let mut encoder = SnapshotEncoder::new(Epoch(1), &head, 0, &mut Vec::new()).with_batch_bytes_max(200);
     assert_eq!(encoder.append(&[[1u8; 50]], || 1), Ok(None));
-    let too_large = encoder.append(&[vec![1u8; 60], vec![2; 80]], || 2);
-    assert!(
-        matches!(too_large, Err(EncodeRefusal::BatchTooLarge { bytes: 218, bytes_max: 200 })),
-        "{too_large:?}"
-    );
-    assert_eq!(encoder.append(&[&b"x"[..], b""], || 2), Err(EncodeRefusal::EmptyRecord { index: 1 }));
     assert_eq!(encoder.append::<&[u8]>(&[], || 2), Ok(None));
-    assert_eq!((encoder.count, encoder.open.len()), (1, HEADER_BYTES + 57));
+
+    let complete = encoder.append(&[60, 0, 80, 300, 1].map(|len| vec![1u8; len]), || 2).unwrap().unwrap();
+    let lengths = |batch: Batch<'_>| {
+        Vec::from_iter(batch.records().unwrap().map(|record| record.unwrap().payload().len()))
+    };
+    let batches = Vec::from_iter(Batches::new(&complete).map(|(_, batch)| lengths(batch.unwrap())));
+    assert_eq!(batches, [&[50][..], &[60, 0], &[80], &[300], &[1]]);
 }

@@ -5,7 +5,7 @@
 //! for the worker that has that one. It waits only while another worker joins. Each worker has a buffer for one batch, and the results
 //! that come early are at most those of the complete file. A worker is a lane or one of [`on_threads`].
 
-use crate::files::snapshot::batches::READ_BYTES;
+use crate::files::snapshot::batches::{READ_BYTES, check_if_large};
 use crate::files::snapshot::complete::{FRONT_BYTES, FileCheck, check_crc};
 use crate::sync::Mutex;
 use crate::values::snapshot::error::SnapshotError;
@@ -116,7 +116,7 @@ impl<S, T> InOrder<S, T> {
             let position = index.checked_sub(1).map_or(0, |before| ends[before]);
             let size = (ends[index] - position) as usize;
             if needs_own_memory && size >= READ_BYTES {
-                // With room for any batch, so that no later read replaces it.
+                // With room for any batch of Kafka, so that no later read replaces it.
                 memory = for_short_use(BATCH_BYTES_MAX);
                 needs_own_memory = false;
             }
@@ -195,6 +195,7 @@ async fn find_batches(
             let sum = read(file, position, header.size(), &mut bytes).await?;
             check.batch(&header, &bytes, sum).map_err(invalid)?;
         } else {
+            check_if_large(file, position, &header).await?.map_err(invalid)?;
             check.pass(&header, &bytes);
         }
         found.ends.push(check.position());

@@ -36,8 +36,8 @@ impl LogLane {
     /// `None` if the log does not know its voters, or its node.
     fn needs_marker(&self) -> Option<bool> {
         let config = &self.shared.config;
-        if config.is_alone || config.role == Role::Observer {
-            return Some(config.is_alone);
+        if config.has_own_records || config.role == Role::Observer {
+            return Some(config.role == Role::Voter);
         }
 
         let voters = self.shared.log_state.with(|log_state| {

@@ -16,6 +16,7 @@ mod marker;
 pub(crate) mod move_start;
 mod new_voter;
 mod other_process;
+mod own_state;
 mod pause;
 mod replace;
 pub(crate) mod roll;

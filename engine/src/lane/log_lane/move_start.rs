@@ -43,10 +43,10 @@ impl LogLane {
         self.shared.fenced().map_or(Ok(removed), |fenced| Err(LogError::Fenced(fenced.clone())))
     }
 
-    /// A log that is alone gives up its last segment, too, if all its records go and the disk is nearly full.
+    /// A log of own records gives up its last segment, too, if all its records go and the disk is nearly full.
     async fn roll_for_space(&mut self, id: SnapshotId) {
         let (end, bytes) = self.shared.log_state.with(|state| (state.ends().end, state.active().bytes));
-        if !self.shared.config.is_alone || id.end_offset != end {
+        if !self.shared.config.has_own_records || id.end_offset != end {
             return;
         }
 

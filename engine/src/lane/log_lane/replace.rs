@@ -128,12 +128,12 @@ impl LogLane {
         let Some((part, _)) = &snapshot.received else { return Ok(()) };
         let published = publish(&*self.disk, &self.shared.part_dir, part).await;
         published.map_err(|cause| self.failed_to_install(cause))?;
+        self.shared.snapshots.note_new(snapshot.id, snapshot.bytes);
         self.shared.log_state.change(|log_state| {
             log_state.add_snapshot(snapshot.id, snapshot.bytes);
             // A leader has only snapshots of committed records.
             log_state.raise_high_watermark(snapshot.id.end_offset);
         });
-        self.shared.snapshots.verified(snapshot.id);
         start_cleaning_if_needed(&self.shared);
         tracing::info!(target: target!(), id = %snapshot.id, bytes = snapshot.bytes, "snapshot received");
         Ok(())
@@ -151,11 +151,11 @@ impl LogLane {
             self.shared.log_state.change_quietly(|log_state| log_state.keep_end());
             return Err(self.failed_to_install(cause));
         }
+        self.shared.snapshots.note_new(id, snapshot.bytes);
         let removed =
             self.shared.log_state.change(|log_state| replace(log_state, id, &snapshot.head, snapshot.bytes));
         self.shared.report_voters(VoterSource::Snapshot);
         self.has_removed_epochs = true;
-        self.shared.snapshots.verified(id);
         removed.snapshots.iter().for_each(|older| self.shared.snapshots.forgotten(*older));
         self.shared.close_removed_files();
         drop(spare);

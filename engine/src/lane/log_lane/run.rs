@@ -133,6 +133,7 @@ impl LogLane {
                 op.answer.send(written);
             }
             Some(LogOp::MarkNewVoter { mark, answer }) => answer.send(self.mark_new_voter(mark).await),
+            Some(LogOp::StoreOwnState { state, answer }) => answer.send(self.store_own_state(state).await),
             Some(LogOp::Truncate(op)) => {
                 let truncated = self.serve_truncate(op.to, op.asked).await;
                 op.answer.send(truncated);

@@ -88,7 +88,8 @@ impl LogLane {
     /// Replaces `leader-epoch-checkpoint` with the epochs of the log.
     pub(crate) async fn write_epochs(&mut self) -> Result<(), IoError> {
         let epochs = self.shared.log_state.with(|log_state| log_state.epochs().clone());
-        self.replace(names::LEADER_EPOCH_CHECKPOINT, &epochs_file::format(epochs.entries())).await?;
+        self.replace(names::LEADER_EPOCH_CHECKPOINT, epochs_file::format(epochs.entries()).as_bytes())
+            .await?;
         (self.epochs_on_disk, self.has_removed_epochs) = (epochs.last(), false);
         Ok(())
     }
@@ -98,7 +99,7 @@ impl LogLane {
         // The state describes the index files too.
         self.write_index_entries().await?;
         let begun = self.shared.rt.monotonic();
-        self.replace(STATE_FILE, &self.state(clean, |_, _| {})).await?;
+        self.replace(STATE_FILE, self.state(clean, |_, _| {}).as_bytes()).await?;
         self.state_file.replaced(self.shared.rt.monotonic().saturating_sub(begun));
         Ok(())
     }
@@ -114,9 +115,10 @@ impl LogLane {
     pub(crate) fn state(&self, clean: bool, change: impl FnOnce(&LogState, &mut State)) -> String {
         let checked_level =
             if self.shared.config.check_records { MetadataVersion::LATEST_TESTING.0 } else { 0 };
-        let own_snapshot = self.shared.own_snapshot();
+        let (own_snapshot, has_own_state) =
+            (self.shared.own_snapshot(), self.shared.own_state.lock().is_some());
         self.shared.log_state.with(|log_state| {
-            let mut state = State { own_snapshot, ..log_state.state(clean, checked_level) };
+            let mut state = State { own_snapshot, has_own_state, ..log_state.state(clean, checked_level) };
             self.state_file.announced.write_to(&mut state);
             (state.damaged, state.is_shortened) = (self.damaged, Some(self.has_removed_epochs));
             change(log_state, &mut state);
@@ -126,11 +128,15 @@ impl LogLane {
 
     /// As [`replace`](LogLane::replace), for a file without which an operation cannot go on: on a full disk, frees space and tries
     /// again. Not for the middle of a change of the active segment.
-    pub(crate) async fn replace_or_free(&mut self, name: &str, text: &str) -> Result<(), IoError> {
-        match self.replace(name, text).await {
+    pub(crate) async fn replace_or_free(
+        &mut self,
+        name: &str,
+        content: &(impl AsRef<[u8]> + Sync + ?Sized),
+    ) -> Result<(), IoError> {
+        match self.replace(name, content.as_ref()).await {
             Err(cause) if self.is_full(&cause) => {
                 self.free_space().await?;
-                self.replace(name, text).await
+                self.replace(name, content.as_ref()).await
             }
             replaced => replaced,
         }
@@ -152,13 +158,13 @@ impl LogLane {
     }
 
     /// Replaces a small file in the partition directory. A failed sync fences the log.
-    pub(crate) async fn replace(&mut self, name: &str, text: &str) -> Result<(), IoError> {
+    pub(crate) async fn replace(&mut self, name: &str, content: &[u8]) -> Result<(), IoError> {
         let begun = self.shared.rt.monotonic();
         self.shared.metrics.writes.begin(begun);
         self.fence_if_other_dir().await?;
 
         let path = self.shared.part_dir.join(name);
-        let replaced = atomic::replace(&*self.disk, &path, text.as_bytes(), FILE_MODE).await;
+        let replaced = atomic::replace(&*self.disk, &path, content, FILE_MODE).await;
         match &replaced {
             Ok(()) => {
                 Metrics::add(&self.shared.metrics.files_replaced, 1);

@@ -1,4 +1,4 @@
-//! The spare file of a log that is alone: the space with which it can free records on a full disk.
+//! The spare file of a log of own records: the space with which it can free records on a full disk.
 //!
 //! Records take no new space unless the spare file is complete. So the program cannot fill the disk beyond the point from which it can
 //! drain its log. A snapshot or a removal that finds no space borrows the spare file. The space comes back with the removal, which replaces

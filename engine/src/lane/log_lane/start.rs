@@ -21,12 +21,12 @@ use crate::recover::decide::vanished_log::check_not_vanished;
 use crate::recover::decide::voters::control_history;
 use crate::recover::read::found_dir::FoundDir;
 use crate::recover::run::{Recovery, offered, part_dir, recover};
-use crate::sync::OnceLock;
 use crate::sync::ending::Ending;
 use crate::sync::fence::Fence;
 use crate::sync::observed::Observed;
 use crate::sync::queue::Queue;
 use crate::sync::semaphore::Semaphore;
+use crate::sync::{Mutex, OnceLock};
 use crate::values::config::{LogConfig, Role};
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::open_error::OpenError;
@@ -63,8 +63,9 @@ pub(crate) async fn start(
     let Recovery { found, scan_result, mut report, applied, own_id } =
         recover(&**disk, dir, &part_dir, &config).await?;
     config.node_id = own_id.known();
-    if config.is_alone {
-        // Such a log has no vote that it could miss.
+    config.has_own_records = config.is_alone || (config.has_own_records && !config.check_records);
+    if config.has_own_records && found.quorum.is_none() {
+        // Such a log has no vote of Kafka's form that it could miss.
         (report.quorum_state_missing, report.outdated_vote) = (false, None);
     }
     let recovered = Recovered {
@@ -79,6 +80,11 @@ pub(crate) async fn start(
         snapshots: offered(&found.catalog, &scan_result),
     };
     let shared = shared(dir, lease, config, part_dir, recovered);
+    shared.own_state.lock().clone_from(&found.own_state);
+    if shared.config.has_own_records {
+        // Kafka's log forgets the high watermark, and its Raft depends on that.
+        shared.log_state.change(|state| state.raise_high_watermark(state.committed()));
+    }
     if let Some(id) = found.state.as_ref().and_then(|state| state.own_snapshot) {
         shared.snapshots.note_records(id);
     }
@@ -150,6 +156,7 @@ fn shared(
         fence,
         ending: Arc::new(Ending::new()),
         conflict: OnceLock::new(),
+        own_state: Mutex::new(None),
         running: Arc::default(),
         lease: Arc::downgrade(lease),
         config,
@@ -176,7 +183,7 @@ fn lane(
         epochs_on_disk: shared.log_state.with(|log_state| log_state.epochs().last()),
         has_removed_epochs: false,
         state_file: StateFile::default(),
-        spare: if shared.config.is_alone { Spare::Short } else { Spare::NotKept },
+        spare: if shared.config.has_own_records { Spare::Short } else { Spare::NotKept },
         loans: 0,
         producer_snapshots: found.producer_snapshots.clone(),
         damaged: None,

@@ -31,8 +31,12 @@ use kraftlog_io::{IoError, OpenHow};
 use std::sync::Arc;
 
 impl LogLane {
-    /// Appends that were queued before a truncation are not written.
+    /// Appends that were queued before a truncation are not written, unless they have own records: a Raft library needs each
+    /// entry below the truncation, and does not append it again.
     pub(crate) fn fail_appends_before_truncation(&mut self) {
+        if self.shared.config.has_own_records {
+            return;
+        }
         let Some(truncation) = self.pending.iter().rposition(LogOp::removes_records) else { return };
         let rest = self.pending.split_off(truncation);
         self.fail_pending_appends();

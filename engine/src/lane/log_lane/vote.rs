@@ -113,7 +113,7 @@ impl LogLane {
             && let Some(text) = self.vote.state().map(QuorumState::format)
         {
             // It logs its failure.
-            let _ = self.replace(names::QUORUM_STATE, &text).await;
+            let _ = self.replace(names::QUORUM_STATE, text.as_bytes()).await;
         }
 
         let text = "another process has changed this file; stop it, then open the log again";

@@ -50,7 +50,7 @@ pub(crate) enum Kind {
     Batches,
     /// All calls share one batch, which has no header yet.
     SharedBatch,
-    /// It can neither grow nor be divided: a sealed shared batch, or the call of a follower, with what its leader has committed.
+    /// It can neither grow nor be divided: a sealed shared batch, the entries of one call, or the call of a follower, with what its leader has committed.
     Whole { high_watermark: Option<Offset> },
 }
 

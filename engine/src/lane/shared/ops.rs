@@ -16,6 +16,7 @@ use crate::values::outcome::vote::VoteOutcome;
 use crate::values::position::EpochEnd;
 use crate::values::snapshot::error::SnapshotError;
 use crate::values::snapshot::head::SnapshotHead;
+use bytes::Bytes;
 use kraftlog_codecs::quorum::QuorumState;
 
 /// What the log lane does, in the order of the calls.
@@ -28,6 +29,10 @@ pub(crate) enum LogOp {
     WriteQuorumState(VoteOp),
     MarkNewVoter {
         mark: NewVoterMark,
+        answer: Sender<Result<(), ElectionError>>,
+    },
+    StoreOwnState {
+        state: Bytes,
         answer: Sender<Result<(), ElectionError>>,
     },
     Truncate(TruncateOp),
@@ -152,8 +157,8 @@ pub(crate) struct VerifiedSnapshot {
     pub(crate) id: SnapshotId,
     pub(crate) bytes: u64,
     pub(crate) head: SnapshotHead,
-    /// Its file, if it has no name yet, and the epoch of the leader that sent it.
-    pub(crate) received: Option<(Prepared, Epoch)>,
+    /// Its file, if it has no name yet, and the epoch of the leader that sent it, if the caller has named one.
+    pub(crate) received: Option<(Prepared, Option<Epoch>)>,
 }
 
 /// When a loan frees the spare file.

@@ -48,11 +48,11 @@ pub(crate) fn is_ahead(id: SnapshotId, last_epoch: Epoch, end: Offset) -> bool {
     id.epoch > last_epoch || (id.epoch == last_epoch && id.end_offset > end)
 }
 
-/// Whether this log accepts a snapshot from the leader of `epoch`, and where it belongs.
+/// Whether this log accepts a snapshot from the leader of `epoch`, and where it belongs. Without an epoch, the caller has chosen the sender.
 pub(crate) fn check_received(
     shared: &Shared,
     id: SnapshotId,
-    epoch: Epoch,
+    epoch: Option<Epoch>,
 ) -> Result<Belongs, SnapshotError> {
     shared.check_open()?;
     let has_node_id = shared.config.node_id.is_some();
@@ -60,11 +60,15 @@ pub(crate) fn check_received(
         Some(leading) => Err(SnapshotError::IsLeader { epoch: leading.epoch }),
         // It is between two of its epochs.
         None if shared.config.is_alone => Err(SnapshotError::IsLeader { epoch: order.last_epoch }),
-        None if order.follows(epoch, has_node_id) => Ok(()),
-        None => Err(SnapshotError::NotFollowing { epoch, recorded: order.epoch_in_refusal(epoch) }),
+        None => match epoch.filter(|epoch| !order.follows(*epoch, has_node_id)) {
+            Some(epoch) => {
+                Err(SnapshotError::NotFollowing { epoch, recorded: order.epoch_in_refusal(epoch) })
+            }
+            None => Ok(()),
+        },
     })?;
     // Appends of that leader would be refused afterwards: the epoch of a log never goes down.
-    if id.epoch > epoch {
+    if epoch.is_some_and(|epoch| id.epoch > epoch) {
         return Err(SnapshotError::InvalidId { id });
     }
     shared.log_state.with(|state| belongs(state, id))

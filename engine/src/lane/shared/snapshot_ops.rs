@@ -30,7 +30,7 @@ pub(crate) enum BulkOp {
     /// Verifies a complete snapshot from the leader. The log lane publishes it, because it may replace the log.
     Store {
         writer: WriterId,
-        leader: Leader,
+        leader: Option<Leader>,
         hold: Option<Hold>,
         answer: Sender<Result<StoredSnapshot, SnapshotError>>,
     },

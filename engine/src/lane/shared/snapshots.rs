@@ -41,7 +41,7 @@ pub(crate) struct Snapshots {
     damage: Mutex<BTreeMap<SnapshotId, SnapshotError>>,
     /// The newest snapshot with more than [`EMPTY_SNAPSHOT_BYTES`], also if it was lost or never finished: the records before it must then stay, too.
     newest_with_records: Mutex<Option<SnapshotId>>,
-    /// Calls of `free_before` take turns, so each other snapshot writer is one of the program.
+    /// Calls of `free_before` and `start_at` take turns, so each other snapshot writer is one of the program.
     pub(crate) freeing: futures_util::lock::Mutex<()>,
     /// The offset after the last committed record that a follower has needed, and that could not be read.
     unreadable_end: Mutex<Offset>,
@@ -217,11 +217,16 @@ impl Snapshots {
 
     /// Adds a snapshot that is durable under its name. The complete file was verified before.
     pub(crate) fn published(&self, id: SnapshotId, len: u64) {
+        self.note_new(id, len);
+        self.log_state.change(|log_state| log_state.add_snapshot(id, len));
+    }
+
+    /// To be called before the log lists a snapshot whose complete file was verified.
+    pub(crate) fn note_new(&self, id: SnapshotId, len: u64) {
         self.verified(id);
         if len > EMPTY_SNAPSHOT_BYTES {
             *self.newest_with_records.lock() = Some(id);
         }
-        self.log_state.change(|log_state| log_state.add_snapshot(id, len));
     }
 
     /// A snapshot that is not published has records. Returns true if that is the first sign of a state.
@@ -232,7 +237,7 @@ impl Snapshots {
         is_first
     }
 
-    /// Only for a log that is alone, whose snapshots have no voters.
+    /// Only for a log of own records, whose snapshots have no voters.
     pub(crate) fn newest_with_records(&self) -> Option<SnapshotId> {
         *self.newest_with_records.lock()
     }

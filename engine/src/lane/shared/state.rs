@@ -32,6 +32,7 @@ use crate::values::config::LogConfig;
 use crate::values::conflict::ReplayConflict;
 use crate::values::error::{Fenced, QueueClosed};
 use crate::values::ids::{Epoch, NodeId, Offset, SnapshotId};
+use bytes::Bytes;
 use kraftlog_io::{Disk, IoError, Rt};
 use std::any::Any;
 use std::collections::VecDeque;
@@ -64,6 +65,8 @@ pub(crate) struct Shared {
     pub(crate) ending: Arc<Ending>,
     /// A record that the program could not apply.
     pub(crate) conflict: OnceLock<ReplayConflict>,
+    /// The durable content of the [file of the program](crate::log_state::own_state).
+    pub(crate) own_state: Mutex<Option<Bytes>>,
     pub(crate) running: Arc<Running>,
     /// The lanes hold the lease. When the last one ends, the directory is free, also if handles are left.
     pub(crate) lease: Weak<LogLease>,
@@ -91,9 +94,9 @@ impl Shared {
         }
     }
 
-    /// In a log that is alone: the snapshot with the state of the program.
+    /// In a log of own records: the snapshot with the state of the program.
     pub(crate) fn own_snapshot(&self) -> Option<SnapshotId> {
-        self.snapshots.newest_with_records().filter(|_| self.config.is_alone)
+        self.snapshots.newest_with_records().filter(|_| self.config.has_own_records)
     }
 
     /// That snapshot, if the empty snapshot `id` comes after it.
@@ -186,7 +189,7 @@ pub(crate) struct LogLane {
 /// The space that the log keeps for a full disk; see `lane/log_lane/spare.rs`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Spare {
-    /// The log is not alone.
+    /// The records are Kafka's.
     NotKept,
     /// The file may be missing, or too short.
     Short,

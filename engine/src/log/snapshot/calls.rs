@@ -14,7 +14,7 @@ use crate::log::snapshot::write::SnapshotWriter;
 use crate::sync::blocking::block_on;
 use crate::sync::oneshot::oneshot;
 use crate::values::config::ANSWER_BYTES_MAX;
-use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::ids::{Epoch, Offset, SnapshotEnd, SnapshotId};
 use crate::values::outcome::log_error::LogError;
 use crate::values::outcome::read::Isolation;
 use crate::values::snapshot::error::SnapshotError;
@@ -23,11 +23,11 @@ use kraftlog_codecs::batch::BatchHeader;
 use kraftlog_io::IoErrorKind;
 
 impl MetadataLog {
-    /// Starts a snapshot of the state below `id.end_offset`.
+    /// Starts a snapshot of the state below `end`, which is an [`Offset`] or a [`SnapshotId`].
     ///
-    /// The snapshot must be newer than all others. The offset must be committed and the end of a batch, and
-    /// `id.epoch` must be the epoch of this batch. [`Replayed::CaughtUp`](crate::bare_log::Replayed::CaughtUp) gives
-    /// such an id. The function waits until everything below the offset is durable here, so that a snapshot
+    /// The snapshot must be newer than all others. The offset must be committed and the end of a batch. The epoch of an id must
+    /// be that of this batch, as in the id of [`Replayed::CaughtUp`](crate::bare_log::Replayed::CaughtUp).
+    /// The function waits until everything below the offset is durable here, so that a snapshot
     /// never contains more than the log.
     ///
     /// With [`check_records`](crate::LogConfig::check_records), the offset must not be inside or directly before a metadata transaction. If the newest
@@ -43,7 +43,14 @@ impl MetadataLog {
     ///
     /// # Cancel safety
     /// If the future is dropped, no file is left.
-    pub async fn create_snapshot(&self, id: SnapshotId) -> Result<SnapshotWriter, SnapshotError> {
+    pub async fn create_snapshot(
+        &self,
+        end: impl Into<SnapshotEnd>,
+    ) -> Result<SnapshotWriter, SnapshotError> {
+        let SnapshotEnd { offset: end_offset, epoch } = end.into();
+        // An offset without an epoch is outside of the log, and the plan says on which side.
+        let found = || self.epoch_at(end_offset.max(Offset::ZERO) - 1).unwrap_or_else(|| self.last_epoch());
+        let id = SnapshotId { end_offset, epoch: epoch.unwrap_or_else(found) };
         self.create_planned(id, self.plan_snapshot(id)).await
     }
 
@@ -108,9 +115,12 @@ impl MetadataLog {
     /// Those of [`create_snapshot`](MetadataLog::create_snapshot).
     ///
     /// # Panics
-    /// Inside an async context, if the runtime can detect it.
-    pub fn create_snapshot_blocking(&self, id: SnapshotId) -> Result<SnapshotWriter, SnapshotError> {
-        block_on(&*self.shared().rt, self.create_snapshot(id))
+    /// If it would wait for its own thread, which is that of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor).
+    pub fn create_snapshot_blocking(
+        &self,
+        end: impl Into<SnapshotEnd>,
+    ) -> Result<SnapshotWriter, SnapshotError> {
+        block_on(&*self.shared().rt, self.create_snapshot(end))
     }
 
     /// The newest snapshot, which may be the zero checkpoint.

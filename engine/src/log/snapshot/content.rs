@@ -31,7 +31,6 @@ impl Content {
         for (index, value) in values.clone().enumerate() {
             let mark = match examine(value).and_then(|_| Mark::read(value).map_err(NotKnown::NotARecord)) {
                 Ok(Some(mark)) => mark,
-                Err(_) if value.is_empty() => return Err(EncodeRefusal::EmptyRecord { index }),
                 // A log without a metadata.version belongs to no cluster, and programs store their own state beside it.
                 Err(cause) if self.required.metadata_version => {
                     return Err(EncodeRefusal::BadRecord { index, cause });

@@ -13,7 +13,7 @@ use crate::lane::shared::received::check_received;
 use crate::lane::shared::snapshot_ops::{BulkOp, WriterId};
 use crate::log::handle::MetadataLog;
 use crate::sync::oneshot::{Receiver, oneshot};
-use crate::values::ids::{Epoch, Leader, Offset, SnapshotId};
+use crate::values::ids::{Epoch, Leader, NodeId, Offset, SnapshotId};
 use crate::values::snapshot::error::SnapshotError;
 use crate::values::snapshot::transfer::{SnapshotBytes, StoredSnapshot};
 use crate::values::target::target;
@@ -23,12 +23,24 @@ use std::fmt;
 /// A log that continues after a snapshot needs offsets for at least one batch.
 const OFFSETS_AFTER_MIN: i64 = 1 << 31;
 
+/// Kafka's answer if it knows no leader.
+const NO_LEADER: Leader = Leader { node: NodeId(-1), epoch: Epoch(-1) };
+
+/// Refuses an id at which no log can start.
+pub(crate) fn check_id(id: SnapshotId) -> Result<(), SnapshotError> {
+    let has_space_after = id.end_offset.0.checked_add(OFFSETS_AFTER_MIN).is_some();
+    if id.end_offset <= Offset::ZERO || id.epoch < Epoch::ZERO || !has_space_after {
+        return Err(SnapshotError::InvalidId { id });
+    }
+    Ok(())
+}
+
 /// Receives one snapshot. It keeps the log open.
 #[must_use = "a receiver that is dropped before `finish` stores nothing"]
 pub struct SnapshotReceiver {
     log: MetadataLog,
     id: SnapshotId,
-    leader: Leader,
+    leader: Option<Leader>,
     writer: WriterId,
     position: u64,
     /// Length of the file, after the first part that has named it.
@@ -45,6 +57,9 @@ impl MetadataLog {
     /// If the snapshot is ahead of the log (its epoch is newer than the last one of the log, or the same, and it ends after
     /// the log), it will replace the log. If the log has all its records, it is only stored.
     ///
+    /// With a `leader`, the transfer stops when `quorum-state` has a newer epoch. Pass `None`, also to each write, if your consensus decides
+    /// itself whose snapshot counts.
+    ///
     /// # Errors
     /// [`SnapshotError`]; no file was created.
     ///
@@ -53,24 +68,23 @@ impl MetadataLog {
     pub async fn store_snapshot(
         &self,
         id: SnapshotId,
-        leader: Leader,
+        leader: impl Into<Option<Leader>>,
     ) -> Result<SnapshotReceiver, SnapshotError> {
-        let has_space_after = id.end_offset.0.checked_add(OFFSETS_AFTER_MIN).is_some();
-        if id.end_offset <= Offset::ZERO || id.epoch < Epoch::ZERO || !has_space_after {
-            return Err(SnapshotError::InvalidId { id });
-        }
-        let shared = self.shared();
-        let mut checked = check_received(shared, id, leader.epoch);
+        check_id(id)?;
+        let (shared, leader) = (self.shared(), leader.into());
+        let epoch = leader.map(|leader| leader.epoch);
+        let mut checked = check_received(shared, id, epoch);
         if let Err(SnapshotError::AlreadyKnown { .. }) = &checked
             && !self.has_good_file(id).await
         {
-            checked = check_received(shared, id, leader.epoch);
+            checked = check_received(shared, id, epoch);
         }
         checked?;
         shared.snapshots.start_bulk(|| bulk_lane::spawn(shared))?;
         let writer = shared.snapshots.next_writer();
         let (answer, created) = oneshot();
-        let (node, epoch, bytes) = (leader.node.0, leader.epoch.0, tracing::field::Empty);
+        let (node, epoch, bytes) =
+            (leader.map(|leader| leader.node.0), epoch.map(|epoch| epoch.0), tracing::field::Empty);
         let span = tracing::info_span!(target: target!(), "kraftlog.snapshot_receive", %id, leader = node, epoch, bytes);
         shared.snapshots.bulk_queue().push(BulkOp::Create { writer, id, span, answer })?;
         // From here on, dropping the receiver removes the file, also if this future is dropped.
@@ -107,9 +121,9 @@ impl SnapshotReceiver {
         self.id
     }
 
-    /// The leader from which it comes.
+    /// The leader from which it comes. Node and epoch are -1 if you have named none.
     pub fn leader(&self) -> Leader {
-        self.leader
+        self.leader.unwrap_or(NO_LEADER)
     }
 
     /// The position from which to fetch the next part. After a lost connection, the transfer continues here.
@@ -131,8 +145,12 @@ impl SnapshotReceiver {
     ///
     /// # Cancel safety
     /// If the future is dropped, the part may be written or not: [`position`](Self::position) says it.
-    pub async fn write(&mut self, leader: Leader, part: SnapshotBytes) -> Result<(), SnapshotError> {
-        self.check_next(leader, part.id, part.position)?;
+    pub async fn write(
+        &mut self,
+        leader: impl Into<Option<Leader>>,
+        part: SnapshotBytes,
+    ) -> Result<(), SnapshotError> {
+        self.check_next(leader.into(), part.id, part.position)?;
         self.check_fits(part.bytes.len(), part.len)?;
 
         self.send(part.bytes).await?;
@@ -151,11 +169,11 @@ impl SnapshotReceiver {
     /// As [`write`](Self::write).
     pub async fn write_at(
         &mut self,
-        leader: Leader,
+        leader: impl Into<Option<Leader>>,
         position: u64,
         bytes: Bytes,
     ) -> Result<(), SnapshotError> {
-        self.check_next(leader, self.id, position)?;
+        self.check_next(leader.into(), self.id, position)?;
         if let Some(len) = self.len {
             self.check_fits(bytes.len(), len)?;
         }
@@ -171,7 +189,7 @@ impl SnapshotReceiver {
     /// appends that wait fail with [`AppendError::Truncated`](crate::bare_log::AppendError::Truncated).
     ///
     /// # Errors
-    /// [`SnapshotError::ReceivedDamaged`] says where the file is damaged. Unless `kind()` is `Fenced`, this snapshot does not
+    /// [`SnapshotError::ReceivedDamaged`] says where the file is damaged, or `Damaged` without a leader. Unless `kind()` is `Fenced`, this snapshot does not
     /// exist, and nothing else has changed. After `Fenced`, the next open finds out whether it exists, and completes the
     /// replacement.
     ///
@@ -196,14 +214,18 @@ impl SnapshotReceiver {
     /// Refuses a part that does not continue this transfer.
     fn check_next(
         &self,
-        leader: Leader,
+        leader: Option<Leader>,
         given: SnapshotId,
         given_position: u64,
     ) -> Result<(), SnapshotError> {
         let SnapshotReceiver { id, position, .. } = *self;
 
         if leader != self.leader {
-            return Err(SnapshotError::OtherLeader { id, expected: self.leader, given: leader });
+            return Err(SnapshotError::OtherLeader {
+                id,
+                expected: self.leader(),
+                given: leader.unwrap_or(NO_LEADER),
+            });
         }
         if given != id || given_position != position {
             return Err(SnapshotError::OtherPart { id, position, given, given_position });
@@ -224,7 +246,7 @@ impl SnapshotReceiver {
 
     /// Gives the next part to the lane, when it has written the one before.
     async fn send(&mut self, bytes: Bytes) -> Result<(), SnapshotError> {
-        check_received(self.log.shared(), self.id, self.leader.epoch)?;
+        check_received(self.log.shared(), self.id, self.leader.map(|leader| leader.epoch))?;
         self.wait().await?;
 
         let end = self.position + bytes.len() as u64;

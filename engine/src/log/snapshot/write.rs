@@ -20,7 +20,7 @@ use crate::values::snapshot::encode_refusal::EncodeRefusal;
 use crate::values::snapshot::error::SnapshotError;
 use crate::values::target::target;
 use bytes::Bytes;
-use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batch};
+use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::error::DecodeError;
 use std::fmt;
 use std::sync::Arc;
@@ -50,7 +50,7 @@ pub struct SnapshotWriter {
     /// The answer to the last write.
     written: Option<Receiver<Result<(), SnapshotError>>>,
     failed: Option<SnapshotError>,
-    /// A log that is alone frees no records before the snapshot of its program is written.
+    /// A log of own records frees no records before the snapshot of its program is written.
     _loan: Option<Loan>,
 }
 
@@ -63,8 +63,11 @@ impl SnapshotWriter {
         content: Option<Content>,
     ) -> Result<SnapshotWriter, SnapshotError> {
         let shared = log.shared();
-        let loan =
-            if shared.config.is_alone { Some(Loan::begin(&log, Lend::IfDiskIsFull).await) } else { None };
+        let loan = if shared.config.has_own_records {
+            Some(Loan::begin(&log, Lend::IfDiskIsFull).await)
+        } else {
+            None
+        };
 
         let writer = shared.snapshots.next_writer();
         let mut header = Vec::new();
@@ -96,7 +99,7 @@ impl SnapshotWriter {
 
     /// Adds encoded metadata records (frame version, type, version, and body of each), or records of your own.
     ///
-    /// All records of one call are in one batch. Pass about 1,000 records at once, as Kafka does. Nothing is
+    /// The records of one call are in one batch, if they fit into 8 MiB. Pass about 1,000 records at once, as Kafka does. Nothing is
     /// durable on return.
     ///
     /// Kafka cannot load transaction markers from a snapshot. With [`check_records`](crate::LogConfig::check_records), a Begin
@@ -121,10 +124,41 @@ impl SnapshotWriter {
         Ok(())
     }
 
-    /// A log that is alone remembers that its program keeps a state, also if this snapshot fails or is lost.
+    /// Adds bytes of your own, of any size, as the next part of one stream. It keeps a few MiB in memory. The snapshot has them as records, which
+    /// [`SnapshotReader::next_bytes`](crate::snapshot::SnapshotReader::next_bytes) and a replay return in their order. Nothing is durable on return.
+    ///
+    /// # Errors
+    /// Those of [`append`](Self::append). With [`check_records`](crate::LogConfig::check_records), the bytes must be one metadata record.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, a part of the bytes may be added. Drop the writer then.
+    pub async fn write_all(&mut self, mut bytes: &[u8]) -> Result<(), SnapshotError> {
+        if self.content.is_some() {
+            return self.append(&[bytes]).await;
+        }
+        self.check_usable()?;
+        self.note_records(bytes.len()).await;
+
+        let rt = Arc::clone(&self.log.shared().rt);
+        while !bytes.is_empty() {
+            let Some(batch) = self.encoder().append_bytes(&mut bytes, || now_ms(&*rt)) else { break };
+            // The lane writes this batch while the next one is filled.
+            let earlier = self.written.take();
+            self.send(batch)?;
+            if let Some(earlier) = earlier
+                && !matches!(earlier.into_answer().await, Some(Ok(())))
+            {
+                // The lane repeats the error.
+                self.wait().await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// A log of own records remembers that its program keeps a state, also if this snapshot fails or is lost.
     async fn note_records(&mut self, count: usize) {
         let shared = self.log.shared();
-        if count > 0 && shared.config.is_alone && shared.snapshots.note_records(self.id) {
+        if count > 0 && shared.config.has_own_records && shared.snapshots.note_records(self.id) {
             // If the log is closed or fenced, the next step says so.
             let _ = shared.log_queue.push(LogOp::RenewState);
             let _ = self.log.flush().await;
@@ -148,7 +182,7 @@ impl SnapshotWriter {
     /// Those of [`append`](Self::append).
     ///
     /// # Panics
-    /// Inside an async context, if the runtime can detect it.
+    /// If it would wait for its own thread, which is that of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor).
     pub fn append_blocking<R: AsRef<[u8]>>(&mut self, records: &[R]) -> Result<(), SnapshotError> {
         let rt = Arc::clone(&self.log.shared().rt);
         block_on(&*rt, self.append(records))
@@ -196,7 +230,7 @@ impl SnapshotWriter {
     /// With [`check_records`](crate::LogConfig::check_records): [`SnapshotError::NoMetadataVersion`],
     /// [`SnapshotError::NoClusterId`], or [`SnapshotError::UnfinishedTransaction`] if records are missing.
     ///
-    /// [`SnapshotError::WouldLoseState`] in a log that is alone.
+    /// [`SnapshotError::WouldLoseState`] in a log of your own records.
     ///
     /// [`SnapshotError::AlreadyKnown`] or [`SnapshotError::Outdated`] if another writer has
     /// published the same snapshot or a newer one in the meantime. After any error except `Fenced`, this
@@ -230,7 +264,7 @@ impl SnapshotWriter {
     /// Those of [`freeze`](Self::freeze).
     ///
     /// # Panics
-    /// Inside an async context, if the runtime can detect it.
+    /// If it would wait for its own thread, which is that of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor).
     pub fn freeze_blocking(self) -> Result<Frozen, SnapshotError> {
         let rt = Arc::clone(&self.log.shared().rt);
         block_on(&*rt, self.freeze())
@@ -272,10 +306,6 @@ impl SnapshotWriter {
 /// The records of a batch that every reader of a snapshot accepts.
 fn records_of(bytes: &[u8]) -> Result<Vec<&[u8]>, EncodeRefusal> {
     let bad = |cause| EncodeRefusal::BadBatch { cause };
-    if bytes.len() > BATCH_BYTES_MAX {
-        return Err(EncodeRefusal::BatchTooLarge { bytes: bytes.len(), bytes_max: BATCH_BYTES_MAX });
-    }
-
     let batch = Batch::check(bytes).map_err(bad)?;
     if batch.bytes().len() != bytes.len() {
         return Err(bad(DecodeError::TrailingBytes));

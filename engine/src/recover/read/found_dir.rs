@@ -1,6 +1,7 @@
 //! The files in the partition directory: one listing, and the content of the small files. Nothing is written.
 
 use crate::log_state::catalog::Catalog;
+use crate::log_state::own_state::{self, OWN_STATE_FILE};
 use crate::log_state::state::{STATE_BYTES_MAX, STATE_FILE, State};
 use crate::log_state::vote::{Forgotten, NEW_VOTER_FILE, OwnId};
 use crate::recover::read::kafka_signs;
@@ -10,6 +11,7 @@ use crate::values::error::not_a_file;
 use crate::values::ids::{NodeId, Offset, SnapshotId};
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::StateFault;
+use bytes::Bytes;
 use kraftlog_codecs::epochs::{EpochEntry, EpochsError};
 use kraftlog_codecs::index::INDEX_BYTES_MAX;
 use kraftlog_codecs::meta_properties::MetaProperties;
@@ -62,6 +64,7 @@ pub(crate) struct FoundDir {
     pub(crate) state: Option<State>,
     pub(crate) state_fault: Option<StateFault>,
     pub(crate) quorum: Option<QuorumState>,
+    pub(crate) own_state: Option<Bytes>,
     pub(crate) epochs: Result<Vec<EpochEntry>, EpochsError>,
     pub(crate) epochs_exist: bool,
     pub(crate) partition_metadata_exists: bool,
@@ -97,6 +100,7 @@ impl FoundDir {
             state: None,
             state_fault: None,
             quorum: None,
+            own_state: None,
             epochs: Ok(Vec::new()),
             epochs_exist: false,
             partition_metadata_exists: false,
@@ -209,7 +213,10 @@ pub(crate) async fn read_all_entries(
             Name::Malformed | Name::Swap(..) => found.malformed.push(entry.name),
             Name::Foreign
                 if is_file
-                    && matches!(entry.name.strip_suffix(".tmp"), Some(STATE_FILE | NEW_VOTER_FILE)) =>
+                    && matches!(
+                        entry.name.strip_suffix(".tmp"),
+                        Some(STATE_FILE | NEW_VOTER_FILE | OWN_STATE_FILE)
+                    ) =>
             {
                 found.temporary.push(entry.name);
             }
@@ -224,6 +231,7 @@ pub(crate) async fn read_all_entries(
         kafka_signs::find(&entries, &found.catalog, found.state.as_ref(), &found.preallocated_indexes);
     let results = [
         read_quorum(disk, part_dir, config, &mut found).await,
+        read_own_state(disk, part_dir, &entries, &mut found).await,
         read_epochs(disk, part_dir, &mut found).await,
         check_partition_metadata(disk, part_dir).await.map(|exists| found.partition_metadata_exists = exists),
     ];
@@ -273,6 +281,25 @@ async fn read_quorum(
         return Err(OpenError::ClusterIdMismatch { path, expected, found });
     }
     found.quorum = Some(state);
+    Ok(())
+}
+
+async fn read_own_state(
+    disk: &dyn Disk,
+    part_dir: &Path,
+    entries: &[Entry],
+    found: &mut FoundDir,
+) -> Result<(), OpenError> {
+    let is_named = found.state.as_ref().is_some_and(|state| state.has_own_state);
+    if !is_named && entries.iter().all(|entry| entry.name != OWN_STATE_FILE) {
+        return Ok(());
+    }
+
+    let path = part_dir.join(OWN_STATE_FILE);
+    let file = small_file(disk, &path, SMALL_BYTES_MAX).await?;
+    let state = file.as_deref().and_then(own_state::decode);
+    let state = state.ok_or(OpenError::OwnStateLost { path, exists: file.is_some() })?;
+    found.own_state = Some(Bytes::copy_from_slice(state));
     Ok(())
 }
 

@@ -47,14 +47,9 @@ pub enum AppendError {
         cause: DecodeError,
     },
     /// A record is not a metadata record that this build can read. With it, the log could not be opened
-    /// again. `LogConfig::check_records` switches this check off, but no log takes an empty record.
+    /// again. `LogConfig::check_records` switches this check off.
     #[error(
-        "record {index} of the append {}",
-        if *cause == NotKnown::Empty {
-            "cannot be stored; give it at least one byte, or leave it out"
-        } else {
-            "is not an encoded metadata record that this build can read; encode it with `MetadataRecord::encode`, or open the log with `LogConfig::for_own_records`, which sets `check_records` to false"
-        }
+        "record {index} of the append is not an encoded metadata record that this build can read; encode it with `MetadataRecord::encode`, or open the log with `LogConfig::for_own_records`, which sets `check_records` to false"
     )]
     BadRecord {
         /// Number of the record in its batch, from 0.

@@ -62,8 +62,11 @@ pub enum ElectionError {
         /// That of this node.
         own: String,
     },
+    /// A state of your own is too large.
+    #[error("the state has {bytes} bytes, but the limit is {bytes_max}; keep a large state in a snapshot")]
+    StateTooLarge { bytes: usize, bytes_max: usize },
     /// The file could not be written.
-    #[error("quorum-state could not be written")]
+    #[error("the vote could not be written")]
     VoteNotWritten(#[source] IoError),
     /// The log is from [`open_alone`](crate::MetadataLog::open_alone).
     #[error(
@@ -184,6 +187,7 @@ impl ElectionError {
             | E::NotFirst { .. } => ErrorKind::Refused,
             E::OwnId { .. }
             | E::Alone
+            | E::StateTooLarge { .. }
             | E::NegativeId { .. }
             | E::Invalid { .. }
             | E::OtherCluster { .. }

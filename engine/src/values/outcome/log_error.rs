@@ -158,12 +158,12 @@ pub enum LogError {
     /// cleaning tries again.
     #[error("{}", not_cleaned(.0))]
     NotCleaned(#[source] IoError),
-    /// [`free_before`](crate::MetadataLog::free_before) needs a log from [`open_alone`](crate::MetadataLog::open_alone).
+    /// [`start_at`](crate::MetadataLog::start_at) needs a log of [your own records](crate::LogConfig::for_own_records).
     #[error(
-        "this log is not from `open_alone`, so others may need the state of its records; write a snapshot of that state, and call `delete_before`"
+        "a log of Kafka's records needs the snapshot before its start; store it with `store_snapshot`, or open the log with `LogConfig::for_own_records`"
     )]
-    NotAlone,
-    /// In a log that is alone, the snapshot has no records, and an older one has the state of the program.
+    NotOwnRecords,
+    /// In a log of own records, the snapshot has no records, and an older one has the state of the program.
     #[error(
         "snapshot {id} has no records, and snapshot {state} has your state; write a newer snapshot of that state, and name it"
     )]
@@ -192,7 +192,7 @@ impl LogError {
     pub fn kind(&self) -> ErrorKind {
         use LogError as E;
         match self {
-            E::OutOfRange { .. } | E::Control(_) | E::UnknownSnapshot { .. } | E::NotAlone => {
+            E::OutOfRange { .. } | E::Control(_) | E::UnknownSnapshot { .. } | E::NotOwnRecords => {
                 ErrorKind::Invalid
             }
             E::CorruptBatch { .. }

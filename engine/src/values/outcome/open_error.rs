@@ -270,6 +270,18 @@ pub enum OpenError {
         #[source]
         cause: QuorumStateError,
     },
+    /// The file of [`store_own_state`](crate::MetadataLog::store_own_state) is damaged, or has vanished.
+    #[error(
+        "{} is {}, and without it this node could vote twice in one term; nothing was changed; keep the directory, remove the node from its quorum, and add one with a new directory",
+        path.display(), if *exists { "damaged" } else { "missing" }
+    )]
+    #[non_exhaustive]
+    OwnStateLost {
+        /// The file.
+        path: PathBuf,
+        /// False if it has vanished.
+        exists: bool,
+    },
     /// `quorum-state` has a version that only a newer build knows.
     #[error("{} has version {version}, but this build knows only 0 and 1; use a newer build", path.display())]
     UnsupportedQuorumStateVersion {
@@ -384,7 +396,7 @@ pub enum OpenError {
         #[source]
         cause: Box<OpenError>,
     },
-    /// The log of an only voter, or of [`open_alone`](crate::MetadataLog::open_alone), is gone with all its files. No other node can send it again.
+    /// The log of an only voter, or one of [your own records](crate::LogConfig::for_own_records), is gone with all its files.
     #[error(
         "the log in {} is gone: {} shows that there was one, and no other voter has its records; nothing was changed; {}",
         path.display(), marker.display(), if *is_of_node { VANISHED_OF_NODE } else { VANISHED_ALONE }
@@ -458,6 +470,7 @@ impl OpenError {
             | OpenError::OtherBatch { .. }
             | OpenError::DamagedAlone { .. }
             | OpenError::QuorumStateInvalid { .. }
+            | OpenError::OwnStateLost { .. }
             | OpenError::PartitionMetadataInvalid { .. } => ErrorKind::Corrupt,
             OpenError::MigrationUnfinished { .. }
             | OpenError::RestoreInterrupted { .. }

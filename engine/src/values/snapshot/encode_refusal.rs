@@ -7,21 +7,15 @@ use kraftlog_codecs::metadata::NotKnown;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum EncodeRefusal {
-    /// They need more than one batch.
+    /// No batch can have this record.
     #[error(
-        "the records of one call need a batch of {bytes} bytes, but the limit is {bytes_max}; pass fewer records"
+        "a record has {bytes} bytes, but the limit is {bytes_max}; use `write_all` for bytes of any size"
     )]
-    BatchTooLarge {
-        /// Size of the batch they would need.
+    RecordTooLarge {
+        /// Size of the record.
         bytes: usize,
-        /// Kafka's limit.
+        /// The limit of Kafka's format.
         bytes_max: usize,
-    },
-    /// A record has no bytes. No reader would accept it.
-    #[error("record {index} of the call is empty")]
-    EmptyRecord {
-        /// Its index in the call, from 0.
-        index: usize,
     },
     /// A record is not a metadata record that this build can read.
     #[error(

@@ -136,7 +136,7 @@ pub enum SnapshotError {
     /// The log has a ClusterIdRecord, but the snapshot has none.
     #[error("snapshot {id} lacks the ClusterIdRecord of the log; write it again with the complete state")]
     NoClusterId { id: SnapshotId },
-    /// In a log that [is alone](crate::MetadataLog::open_alone), it has no records, and would replace a snapshot that has some, or that is
+    /// In a log of [your own records](crate::LogConfig::for_own_records), it has no records, and would replace a snapshot that has some, or that is
     /// still written.
     #[error(
         "snapshot {id} has no records, and would replace the state in snapshot {state}; if your state is empty now, write one record that says so"

@@ -19,7 +19,7 @@ pub enum SnapshotFault {
         /// Length of the file.
         len: u64,
     },
-    /// A batch is larger than any that Kafka writes.
+    /// The header batch is larger than any that Kafka writes.
     #[error("bad batch at byte {position}: it has {size} bytes, but at most {BATCH_BYTES_MAX} are allowed")]
     BatchTooLarge {
         /// Where the batch starts.

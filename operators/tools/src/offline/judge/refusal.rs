@@ -124,6 +124,7 @@ pub(super) fn finding(part_dir: &Path, error: OpenError) -> Result<Option<Findin
         | OpenError::NoSpace { .. }
         | OpenError::NodeIdMismatch { .. }
         | OpenError::NotAlone { .. }
+        | OpenError::OwnStateLost { .. }
         | OpenError::DamagedAlone { .. }
         | OpenError::FolderLost { .. } => {
             unreachable!("none of the rules that verify calls returns this: {error}")

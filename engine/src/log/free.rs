@@ -1,0 +1,180 @@
+//! Moves the log start to an offset that the program chooses.
+//!
+//! As in Kafka, a log starts only at the end of a snapshot. If the records are the program's own, and it keeps no state in snapshots here, an empty
+//! snapshot takes their place. It is published first, and then what is before it is removed. A crash between these two steps leaves the old
+//! records in the log. Ahead of the log, the empty snapshot is stored like one from a leader (`lane/log_lane/replace.rs`).
+//!
+//! A step that finds the disk full is repeated with the space of the spare file (`lane/log_lane/spare.rs`).
+
+use crate::files::snapshot::encode::{Head, SnapshotEncoder};
+use crate::lane::shared::ops::{Lend, LogOp};
+use crate::lane::shared::received::is_ahead;
+use crate::log::handle::MetadataLog;
+use crate::log::loan::Loan;
+use crate::log::snapshot::receive::check_id;
+use crate::values::engine_error::EngineError;
+use crate::values::ids::{Offset, SnapshotId};
+use crate::values::outcome::log_error::LogError;
+use crate::values::outcome::read::Isolation;
+use crate::values::snapshot::error::SnapshotError;
+use kraftlog_codecs::batch::BatchHeader;
+use kraftlog_io::IoErrorKind;
+
+impl MetadataLog {
+    /// Removes committed records before `offset`, and returns the new log start. On return, the removal is durable.
+    ///
+    /// The records of one batch stay or go together. So the log may start below `offset`.
+    /// A file is removed when all its records are. The last segment stays, unless it is larger than the free space.
+    ///
+    /// With Kafka's records, or if you keep a state in [snapshots](Self::create_snapshot), this frees only up to the newest one at or before `offset`,
+    /// also while you write your first one. Otherwise an empty snapshot takes the place of [your own records](crate::LogConfig::for_own_records):
+    /// **begin your first snapshot before your first call**.
+    ///
+    /// With your own records, it works on a full disk, too: the log keeps 1 MiB for that, and for a snapshot of yours.
+    ///
+    /// # Errors
+    /// Those of [`read`](Self::read), [`create_snapshot`](Self::create_snapshot), and [`delete_before`](Self::delete_before).
+    ///
+    /// # Cancel safety
+    /// The records may be removed anyway. If not, a replay without an offset may already skip them.
+    #[doc(alias("compact"))]
+    pub async fn free_before(&self, offset: Offset) -> Result<Offset, EngineError> {
+        let offset = offset.min(self.ends().committed());
+        self.make_room(|| self.free_up_to(offset)).await
+    }
+
+    /// Lets a log of [your own records](crate::LogConfig::for_own_records) start after the snapshot `id`, which you keep elsewhere. Make that
+    /// snapshot durable first. Returns the new log start; on return, it is durable, and everything before it counts as committed.
+    ///
+    /// As Raft demands, the later entries stay if the log has the last entry of the snapshot, with the same epoch. This is then
+    /// [`free_before`](Self::free_before). Otherwise the log begins again, empty, at `id.end_offset`. At or below the log start, nothing changes.
+    ///
+    /// A crash leaves the new log or the old one. The old one may lack entries that contradict the snapshot, and so can never be committed.
+    ///
+    /// # Errors
+    /// [`LogError::NotOwnRecords`]. The kind `Refused` if the snapshot contradicts committed entries, and
+    /// [`SnapshotError::WouldLoseState`] if you keep your state in snapshots of this log; use [`store_snapshot`](Self::store_snapshot) then.
+    /// Those of `store_snapshot` and `free_before`.
+    ///
+    /// # Cancel safety
+    /// As a crash. Call it again.
+    #[doc(alias("purge", "reset", "apply_snapshot"))]
+    pub async fn start_at(&self, id: SnapshotId) -> Result<Offset, EngineError> {
+        if !self.shared().config.has_own_records {
+            return Err(LogError::NotOwnRecords.into());
+        }
+        if id.end_offset <= self.start_offset() {
+            return Ok(self.start_offset());
+        }
+        check_id(id)?;
+
+        self.make_room(|| async {
+            // The last entry of the snapshot may still be queued.
+            self.flush().await?;
+            if id.end_offset <= self.start_offset() || self.epoch_at(id.end_offset - 1) == Some(id.epoch) {
+                self.update_high_watermark(id.end_offset);
+                self.free_up_to(id.end_offset).await
+            } else {
+                self.begin_again(id).await
+            }
+        })
+        .await
+    }
+
+    /// Runs a removal when it is its turn.
+    async fn make_room<F: Future<Output = Result<Offset, EngineError>>>(
+        &self,
+        remove: impl Fn() -> F,
+    ) -> Result<Offset, EngineError> {
+        let _turn = self.shared().snapshots.freeing.lock().await;
+
+        let mut freed = remove().await;
+        if freed.as_ref().is_err_and(lacks_space_for_snapshot) {
+            let _loan = Loan::begin(self, Lend::Always).await;
+            freed = remove().await;
+        }
+
+        self.refill_spare().await;
+        freed
+    }
+
+    /// Replaces the log, which does not have the last entry of the snapshot.
+    async fn begin_again(&self, id: SnapshotId) -> Result<Offset, EngineError> {
+        if let Some(state) = self.shared().own_snapshot() {
+            return Err(SnapshotError::WouldLoseState { id, state }.into());
+        }
+        // A snapshot replaces only a log without a newer epoch. Such entries are from a leader whose log has lost against that of the snapshot.
+        let kept = self.end_offset_for_epoch(id.epoch);
+        let is_accepted = id.end_offset > self.committed_end() && is_ahead(id, kept.epoch, kept.end_offset);
+        if is_accepted && self.last_epoch() > id.epoch {
+            self.truncate_to(kept.end_offset.max(self.start_offset())).await?;
+        }
+
+        let (now, mut file) = (self.now_ms(), Vec::new());
+        let head = Head { last_contained_log_timestamp: now, kraft_version: 0, voters: None };
+        let footer = SnapshotEncoder::new(id.epoch, &head, now, &mut file).finish(now);
+        file.extend(footer);
+
+        let mut receiver = self.store_snapshot(id, None).await?;
+        receiver.write_at(None, 0, file.into()).await?;
+        receiver.finish().await?;
+        Ok(self.start_offset())
+    }
+
+    /// Takes free space before another program does. If the log is closed or fenced, its next call says so.
+    pub(crate) async fn refill_spare(&self) {
+        let _ = self.shared().log_queue.push(LogOp::RefillSpare);
+        let _ = self.flush().await;
+    }
+
+    async fn free_up_to(&self, offset: Offset) -> Result<Offset, EngineError> {
+        loop {
+            let start = self.start_offset();
+            match self.replace_by_snapshot(offset).await {
+                // A cleaning may have removed what this one was using. If the error has another cause, the next attempt returns it.
+                Err(_) if self.start_offset() > start => {}
+                freed => return freed,
+            }
+        }
+    }
+
+    async fn replace_by_snapshot(&self, offset: Offset) -> Result<Offset, EngineError> {
+        let may_be_empty = self.shared().config.has_own_records && self.shared().own_snapshot().is_none();
+        if may_be_empty && let Some(end) = self.last_batch_end(offset).await? {
+            let written = async { self.create_snapshot(end).await?.freeze().await };
+            match written.await {
+                Ok(_)
+                | Err(
+                    SnapshotError::AlreadyKnown { .. }
+                    | SnapshotError::Outdated { .. }
+                    | SnapshotError::WouldLoseState { .. },
+                ) => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+
+        // Also if the log starts there already: an earlier call may have left files.
+        let can_be_start =
+            |id: SnapshotId| id.end_offset <= offset && self.shared().state_before(id).is_none();
+        match self.snapshots().into_iter().rfind(|(id, _)| can_be_start(*id)) {
+            Some((id, _)) => Ok(self.delete_before(id).await?),
+            None => Ok(self.start_offset()),
+        }
+    }
+
+    /// The end of the last batch that is completely below `offset`. `None` if the log has no such batch.
+    async fn last_batch_end(&self, offset: Offset) -> Result<Option<Offset>, EngineError> {
+        if offset <= self.start_offset() {
+            return Ok(None);
+        }
+
+        let last = self.read(offset - 1, Isolation::Uncommitted, 1).await?;
+        let header = BatchHeader::parse(&last.bytes)?;
+        let end = if header.next_offset() == offset.0 { offset } else { Offset(header.base_offset) };
+        Ok((end > self.start_offset()).then_some(end))
+    }
+}
+
+fn lacks_space_for_snapshot(error: &EngineError) -> bool {
+    matches!(error.downcast_ref(), Some(SnapshotError::Io(cause)) if cause.kind() == IoErrorKind::NoSpace)
+}
