@@ -19,7 +19,7 @@ areas_of() { # FILE: the first pattern that matches decides
     cli/*/restore* | cli/*/repair* | cli/*/check_start* | cli/*/fit/* | cli/*/agreement/*) echo rescue ;;
     tests/src/fit/* | tests/src/crash/repair/* | tests/interop/*restore*) echo rescue ;;
     io/* | engine/* | benches/* | fuzz/* | cli/*/dump* | cli/*/format*) echo engine ;;
-    tests/cluster/* | tests/kafka-node/* | tests/mistakes/* | tests/src/crash/* | tests/src/support/* | tests/interop/*voter*) echo engine ;;
+    tests/raft-libraries | tests/cluster/* | tests/kafka-node/* | tests/mistakes/* | tests/src/crash/* | tests/src/support/* | tests/interop/*voter*) echo engine ;;
     cli/*) echo rescue backup observer ;;
     *) echo "${AREAS[@]}" ;;
     esac

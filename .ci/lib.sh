@@ -14,7 +14,7 @@ TARGET_DIR=${CARGO_TARGET_DIR:-target}
 # Tools are installed once for all checkouts of this user.
 TOOLS_DIR=${XDG_CACHE_HOME:-$HOME/.cache}/kraftlog
 # The workspaces beside the main one.
-OTHER_WORKSPACES=(fuzz benches/compare)
+OTHER_WORKSPACES=(fuzz benches/compare engine/examples/openraft)
 # The options of cargo for the crates of a plain `cargo test`, and for all others. Both choose the same features, and so share their libraries.
 read -ra ENGINE_CRATES < <(sed -n 's/^test-engine = "test \(.*\)"/\1/p' "${BASH_SOURCE[0]%/*}/../.cargo/config.toml")
 OTHER_CRATES=(--workspace "${ENGINE_CRATES[@]/--package/--exclude}")
@@ -162,7 +162,7 @@ lint_other_workspace() (
     clippy+=(cargo clippy --locked --manifest-path "$1/Cargo.toml" --target-dir "$TARGET_DIR/lint" --bins)
 
     # Cargo leaves out a target that needs a feature. The others must also compile without one.
-    "${clippy[@]}" --all-features --examples -- -D warnings
+    "${clippy[@]}" --all-features --examples --tests -- -D warnings
     "${clippy[@]}" -- -D warnings
 )
 

@@ -63,6 +63,8 @@ engine_parts() {
     part cluster-faults evening,more 5 "porcupine finds the example cluster linearizable under faults, and finds a planted stale read" \
         with_seeds 0.. tests/cluster/run faults
     part cluster-ports evening 5 "With 1,000 local ports, the example cluster makes 20,000 commits without an election" tests/cluster/run ports
+    part raft-libraries evening,more 12 "openraft and raft-rs run on the log, also through 50 kills; Kafka reads their segments" \
+        with_seeds 0.. tests/raft-libraries
     part slow-disk rare 2 "A timer ticks beside a log whose disk takes 200 ms for each call" tests/slow-disk
     part without-uring evening 20 "The tests of the engine and the tools with each kind of obstacle to io_uring" \
         with_seeds 0.. tests/without-uring eperm kill silent memlock

@@ -143,7 +143,7 @@ pub enum EncodeError {
     /// Unknown tagged fields have a tag of a known field, or are not in ascending order.
     #[error("unknown tagged fields are not in ascending order or use a known tag")]
     TagOrder,
-    /// A record of a batch needs a value of at least one byte.
+    /// A control record needs a value of at least one byte.
     #[error("record has no value")]
     EmptyValue,
     /// Records of a data batch have no keys.

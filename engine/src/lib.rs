@@ -50,7 +50,8 @@
 //!
 //! # Your own Raft: `MetadataLog`
 //!
-//! Your code counts the votes, and decides what is committed. **Read the rules on the page of [`MetadataLog`].** Here, node 1 is its own majority.
+//! Your code counts the votes, and decides what is committed. **Read the rules on the page of [`MetadataLog`].** It also has the calls for
+//! [a Raft library](MetadataLog#the-store-of-a-raft-library), such as openraft or raft-rs. Here, node 1 is its own majority.
 //!
 //! ```
 //! use kraftlog::codecs::metadata::TopicRecord;

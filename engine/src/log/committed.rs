@@ -6,8 +6,8 @@ use crate::values::ids::Offset;
 use crate::values::outcome::log_error::LogError;
 
 impl MetadataLog {
-    /// Everything below is known to be committed, and is never truncated. Unlike the [high watermark](MetadataLog::high_watermark), this
-    /// includes what the log has recorded before a restart. It only limits truncations, and makes no record readable.
+    /// Everything below is known to be committed, and is never truncated. This includes what the log has recorded before a restart: at its close, and
+    /// about a second after an append. With Kafka's records, the [high watermark](MetadataLog::high_watermark) begins lower, and reads go by that.
     pub fn committed_end(&self) -> Offset {
         self.shared().log_state.with(|state| state.lowest_end())
     }

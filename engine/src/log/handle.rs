@@ -51,6 +51,8 @@ use std::sync::Arc;
 /// | [`append_records_and_wait`](Self::append_records_and_wait) | your thread may block until they are durable | encoded records | the thread waits |
 /// | [`append_as_leader`](Self::append_as_leader) | you build your own batches | one batch | it fails |
 /// | [`append_and_wait`](Self::append_and_wait) | you build them, and your thread may block | one batch | the thread waits |
+/// | [`append_entries`](Self::append_entries) | a Raft library assigns indexes and terms | entries | the task waits |
+/// | [`append_at`](Self::append_at) | your consensus assigns the offsets, and builds the batches | one batch | it fails |
 /// | [`append_as_follower`](Self::append_as_follower) | you follow, and do the other steps of `apply_fetch` yourself | the leader's batches | it fails |
 ///
 /// Each call appends after all earlier ones. A [`Ticket`](crate::bare_log::Ticket) has the offsets at once, and tells when the batch is durable.
@@ -60,15 +62,29 @@ use std::sync::Arc;
 /// also the batches of other clients. So it must have the same permissions and file descriptors as the rest
 /// of the process. A thread with a sandbox of its own should use tickets.
 ///
+/// # The store of a Raft library
+///
+/// [`open`](Self::open) the log with [`LogConfig::for_own_records`](crate::LogConfig::for_own_records). An index is an offset, and a term is an epoch. The log
+/// knows no leader and no voters then. In the repository, `engine/examples/openraft` is a complete store.
+///
+/// | your Raft asks to | call |
+/// | --- | --- |
+/// | append entries | [`append_entries`](Self::append_entries) |
+/// | read entries; a term | [`read`](Self::read) with `Isolation::Uncommitted`; [`epoch_at`](Self::epoch_at) |
+/// | remove a suffix | [`truncate_to`](Self::truncate_to) |
+/// | remove a prefix, or continue after a snapshot that you keep | [`start_at`](Self::start_at) |
+/// | store and read its vote | [`store_own_state`](Self::store_own_state), [`own_state`](Self::own_state) |
+/// | store and read its commit index | [`update_high_watermark`](Self::update_high_watermark), [`high_watermark`](Self::high_watermark) |
+///
 /// # With a consensus of your own
 ///
-/// Start a [`Node`](crate::node::Node), which locks the directories and checks their identity, and call its
+/// This is for a Raft with Kafka's votes and fetches. Start a [`Node`](crate::node::Node), which locks the directories and checks their identity, and call its
 /// [`open_log`](crate::node::Node::open_log). That log refuses an append before `become_leader` or `follow`, and an epoch that begins before
 /// its vote is recorded. It cannot check a majority, and does not wait for `activate`.
 /// In the repository, `engine/examples/leader.rs` is a complete program, from the format to a restart.
 ///
 /// Without a runtime, give each future to [`block_on`](crate::io::rt::block_on), or call its twin that ends with `_blocking`, if it
-/// has one. Call neither of them inside an async task.
+/// has one. Both also work inside a task, whose thread then waits.
 ///
 /// ## What must be durable before which answer
 ///
@@ -103,8 +119,8 @@ use std::sync::Arc;
 /// 5. Append. The log does not compare records with the state of the cluster. A committed record that does not fit, such as a second topic with one name, stops
 ///    each loader for ever. So apply each record to an `image::Replayer` first.
 ///
-/// After a restart, the log knows that records are committed only up to the newest snapshot. So a replay
-/// reaches the later ones only when the node leads or follows, and has learned the high watermark.
+/// After a restart, the high watermark is the end of the newest snapshot. To replay what the log knew to be committed before the node leads or
+/// follows, give [`committed_end`](Self::committed_end) to `update_high_watermark`.
 ///
 /// Kafka's leader counts itself directly before its `flush`. So as the only voter, it can commit records that are not durable yet, with Kafka's own log as well as
 /// with this one.

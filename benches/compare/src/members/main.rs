@@ -8,6 +8,8 @@
 //! members 3x0x10000x1x1 3x0x10000x1x1,reader          two rows beside the same turns of raft-rs
 //! members fence restart                               the two events, with a million partitions
 //! members fence=100000                                one of them, with fewer
+//! members logs                                        raft-rs on kraftlog beside raft-rs on raft-engine
+//! members logs=restart                                those of its rows whose names have this part
 //! ```
 //!
 //! It prints each turn, with the number of snapshots of all voters together. `README.md` says how the sides
@@ -16,10 +18,14 @@
 #![forbid(unsafe_code)]
 
 mod event;
+mod logs;
+mod raft_log;
 mod raft_network;
 mod raft_node;
 mod raft_quorum;
+mod raft_restart;
 mod raft_writer;
+mod store;
 
 use event::Event;
 use kraftlog_benches::guard::{Guard, MOVED};
@@ -27,7 +33,7 @@ use kraftlog_benches::page::{Figure, Selection};
 use kraftlog_benches::place::{self, in_new_dir};
 use kraftlog_benches::quorum::{Length, Quorum, Row, Way};
 use kraftlog_benches::{clock::Spent, machine, pairs};
-use raft_writer::Writes;
+use raft_log::RaftEngine;
 use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -35,6 +41,7 @@ use std::time::Duration;
 const USAGE: &str =
     "usage: members [--seconds N] [VOTERSxOBSERVERSxPARTITIONSxTASKSxRECORDS[,mixed][,look][,reader]]...
    or: members fence[=PARTITIONS] | restart[=PARTITIONS]...
+   or: members [--seconds N] logs[=PART]
    or: members [--seconds N] --page | --missing
 Observers need at least two voters.";
 
@@ -50,11 +57,17 @@ struct Options {
     length: Length,
     rows: Vec<Row>,
     events: Vec<Event>,
+    /// A part of the names of the rows that compare the two logs of raft-rs.
+    logs: Option<String>,
     page: Option<Selection>,
 }
 
 fn main() -> ExitCode {
-    let Some(Options { length, rows, events, page }) = parse(std::env::args().skip(1)) else {
+    let words = Vec::from_iter(std::env::args().skip(1));
+    if words.first().is_some_and(|word| word == raft_restart::APPEND_AND_DIE) {
+        raft_restart::append_and_die(&words[1..]);
+    }
+    let Some(Options { length, rows, events, logs, page }) = parse(words.into_iter()) else {
         eprintln!("{USAGE}");
         return ExitCode::from(2);
     };
@@ -84,6 +97,9 @@ fn main() -> ExitCode {
         }
     }
 
+    if let Some(part) = logs {
+        logs::compare(base, length, &part);
+    }
     for event in events {
         event.run(base, &ways);
     }
@@ -95,8 +111,13 @@ fn main() -> ExitCode {
 }
 
 fn parse(mut words: impl Iterator<Item = String>) -> Option<Options> {
-    let mut options =
-        Options { length: Length::Time(TURN_TIME), rows: Vec::new(), events: Vec::new(), page: None };
+    let mut options = Options {
+        length: Length::Time(TURN_TIME),
+        rows: Vec::new(),
+        events: Vec::new(),
+        logs: None,
+        page: None,
+    };
     while let Some(word) = words.next() {
         match word.as_str() {
             "--seconds" => {
@@ -104,6 +125,8 @@ fn parse(mut words: impl Iterator<Item = String>) -> Option<Options> {
                 options.length = Length::Time(Duration::try_from_secs_f64(seconds).ok()?);
             }
             "--page" | "--missing" => options.page = Some(Selection::new("members", word == "--missing")),
+            "logs" => options.logs = Some(String::new()),
+            word if word.starts_with("logs=") => options.logs = word.strip_prefix("logs=").map(str::to_owned),
             word => match Event::parse(word) {
                 Some(event) => options.events.push(event),
                 None => options.rows.push(Row::parse(word)?),
@@ -111,7 +134,7 @@ fn parse(mut words: impl Iterator<Item = String>) -> Option<Options> {
         }
     }
 
-    if options.rows.is_empty() && options.events.is_empty() {
+    if options.rows.is_empty() && options.events.is_empty() && options.logs.is_none() {
         // The page has no events.
         let events = if options.page.is_none() { Event::DEFAULTS.to_vec() } else { Vec::new() };
         return Some(Options { rows: Row::defaults(), events, ..options });
@@ -122,7 +145,7 @@ fn parse(mut words: impl Iterator<Item = String>) -> Option<Options> {
 /// Returns a figure for each of our sides, or none if the speed of the disk has changed.
 fn compare(base: &Path, their_row: Row, sides: &[(Row, Way)], length: Length) -> Vec<Figure> {
     let ours = |&(row, way): &(Row, Way)| our_turn(base, row, way, length);
-    let theirs = || their_turn(base, their_row, length);
+    let theirs = || raft_quorum::best_turn::<RaftEngine>(base, their_row, 0, length);
     let (results, moved) = Guard::new(base).watch(|| pairs::rotate(ROUNDS, sides, ours, theirs));
 
     let mut figures = Vec::new();
@@ -149,17 +172,6 @@ fn our_turn(base: &Path, row: Row, way: Way, length: Length) -> Spent {
         println!("  {:<19} {turn}", format!("{}{reader}", way.name()));
         turn.each()
     })
-}
-
-/// raft-rs documents two ways to write. The faster one counts.
-fn their_turn(base: &Path, row: Row, length: Length) -> Spent {
-    let ways = [("raft-rs", Writes::InNode), ("raft-rs, async", Writes::OnThread)];
-    let [first, second] = ways.map(|(name, writes)| {
-        let turn = in_new_dir(base, |dir| raft_quorum::turn(dir, row, writes, length));
-        println!("  {name:<19} {turn}");
-        turn.each()
-    });
-    std::cmp::min_by_key(first, second, |spent| spent.wall)
 }
 
 /// The `name` in `docs/performance.json`.

@@ -99,7 +99,7 @@ impl<'a> Node<'a> {
 
     fn apply(&mut self, entry: &Entry) {
         let mut data = &entry.data[..];
-        while let Some(&len) = data.split_off_first() {
+        while let Some(&len @ 1..) = data.split_off_first() {
             let value = data.split_off(..usize::from(len)).expect("a complete record");
             let record = MetadataRecord::decode(value).expect("a valid record").record;
             let MetadataRecord::PartitionChange(change) = record else { panic!("the load is not plain") };

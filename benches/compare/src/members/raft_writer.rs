@@ -1,10 +1,8 @@
-//! The durable log of a node of raft-rs: a raft-engine of its own, without compression.
+//! Gives the writes of a node of raft-rs to its durable log.
 
+use crate::raft_log::Log;
 use crate::raft_network::{Input, Network};
-use kraftlog_benches::place::must;
 use raft::prelude::{Entry, HardState, Message};
-use raft_engine::{Config, Engine, LogBatch, MessageExt, ReadableSize};
-use std::path::Path;
 use std::sync::mpsc::channel;
 use std::thread::Scope;
 
@@ -26,38 +24,21 @@ pub(crate) struct Job {
     pub(crate) messages: Vec<Message>,
 }
 
-struct Writer<'a> {
+struct Writer<'a, L> {
     id: u64,
-    engine: Engine,
-    batch: LogBatch,
+    log: L,
     network: &'a Network,
 }
 
-struct Entries;
-
-impl MessageExt for Entries {
-    type Entry = Entry;
-
-    fn index(entry: &Entry) -> u64 {
-        entry.index
-    }
-}
-
-/// Opens the log of node `id`. Returns the function that takes its jobs.
+/// Returns the function that takes the jobs of node `id`.
 pub(crate) fn start<'a>(
     scope: &'a Scope<'a, '_>,
-    dir: &Path,
+    log: impl Log,
     id: u64,
     network: &'a Network,
     writes: Writes,
 ) -> Box<dyn FnMut(Job) + Send + 'a> {
-    let config = Config {
-        dir: dir.display().to_string(),
-        batch_compression_threshold: ReadableSize(0),
-        ..Config::default()
-    };
-    let engine = must(Engine::open(config), dir);
-    let mut writer = Writer { id, engine, batch: LogBatch::default(), network };
+    let mut writer = Writer { id, log, network };
 
     match writes {
         Writes::InNode => Box::new(move |job| writer.write(vec![job])),
@@ -73,17 +54,12 @@ pub(crate) fn start<'a>(
     }
 }
 
-impl Writer<'_> {
-    /// The jobs share one write and one `fdatasync`.
-    fn write(&mut self, jobs: Vec<Job>) {
-        for job in &jobs {
-            self.batch.add_entries::<Entries>(self.id, &job.entries).expect("the batch has space");
-        }
+impl<L: Log> Writer<'_, L> {
+    /// The jobs share one write and one sync.
+    fn write(&mut self, mut jobs: Vec<Job>) {
+        let entries = Vec::from_iter(jobs.iter_mut().flat_map(|job| std::mem::take(&mut job.entries)));
         if let Some(state) = jobs.iter().rev().find_map(|job| job.hard_state.as_ref()) {
-            self.batch.put_message(self.id, b"state".to_vec(), state).expect("a valid key");
-        }
-        if !self.batch.is_empty() {
-            self.engine.write(&mut self.batch, true).expect("a durable write");
+            self.log.write(state, &entries);
         }
 
         let number = jobs.last().expect("a job").number;

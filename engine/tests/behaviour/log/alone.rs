@@ -1,9 +1,7 @@
 //! A log without a quorum, with the records of one program. `open_alone` always uses the real disk.
 
 use crate::support::{NO_OP, append_from_leader, batch, chain, voters_batch, wait};
-use kraftlog::bare_log::{
-    AppendError, Leader, LogError, MetadataDir, MetadataLog, OpenError, Replayed, Role,
-};
+use kraftlog::bare_log::{Leader, LogError, MetadataDir, MetadataLog, OpenError, Replayed, Role};
 use kraftlog::codecs::quorum::{QuorumState, VersionData, Vote};
 use kraftlog::codecs::uuid::Uuid;
 use kraftlog::format::{FormatRequest, format_blocking};
@@ -188,30 +186,36 @@ fn no_other_log_gets_an_empty_snapshot() {
     wait(log.initialize_leader_epoch(Epoch(1))).unwrap();
     let end = log.update_high_watermark(log.append_records_and_wait(Epoch(1), [NO_OP]).unwrap().end());
 
-    let error = block_on(log.free_before(end)).unwrap_err();
-    assert!(matches!(error.downcast_ref(), Some(LogError::NotAlone)), "{error}");
+    let id = SnapshotId { end_offset: end, epoch: Epoch(1) };
+    assert_eq!(block_on(log.free_before(end)).unwrap(), Offset::ZERO);
+    let error = block_on(log.start_at(id)).unwrap_err();
+    assert!(matches!(error.downcast_ref(), Some(LogError::NotOwnRecords)), "{error}");
     assert_eq!(log.latest_snapshot(), None);
 
-    // As the message advises.
-    let id = SnapshotId { end_offset: end, epoch: Epoch(1) };
     let mut writer = log.create_snapshot_blocking(id).unwrap();
     writer.append_blocking(&[NO_OP]).unwrap();
     writer.freeze_blocking().unwrap();
-    assert_eq!(wait(log.delete_before(id)).unwrap(), end);
+    assert_eq!(block_on(log.free_before(end)).unwrap(), end);
 }
 
-/// The advice was to set `check_records` to false, which it already was.
 #[test]
-fn an_empty_record_needs_a_byte() {
+fn a_record_may_be_empty() {
     let folder = tempfile::tempdir().unwrap();
-    let log = try_open(folder.path()).unwrap();
+    append(&try_open(folder.path()).unwrap(), &["", "a", ""]);
+    assert_eq!(replayed(&try_open(folder.path()).unwrap()), ["", "a", ""]);
+}
 
-    let error = log.append_records(log.last_epoch(), ["a", ""]).unwrap_err();
-    assert!(matches!(error, AppendError::BadRecord { index: 1, .. }), "{error}");
-    let text = chain(&error);
-    assert!(text.contains("at least one byte") && !text.contains("check_records"), "{text}");
+#[test]
+fn the_store_of_a_raft_library_is_refused() {
+    let folder = tempfile::tempdir().unwrap();
+    let log = open_bare(folder.path(), LogConfig::for_own_records()).unwrap();
+    block_on(log.store_own_state(b"vote")).unwrap();
+    log.close_blocking().unwrap();
+    assert_refused(folder.path(), "kraftlog.own-state");
 
-    append(&log, &["a", "\0"]);
+    let other = tempfile::tempdir().unwrap();
+    let error = block_on(try_open(other.path()).unwrap().store_own_state(b"vote")).unwrap_err();
+    assert_eq!(error.kind(), ErrorKind::Invalid);
 }
 
 /// The only advice was a newer build.

@@ -15,6 +15,7 @@ mod limits;
 mod offset_limits;
 mod prepared_space;
 mod properties;
+mod raft_store;
 mod read;
 mod readable;
 mod removed_files;

@@ -102,8 +102,7 @@ on_every_backend! {
         assert_eq!(refusal(&[BEGIN, NO_OP, ABORT]), EncodeRefusal::AbortedTransaction { index: 2 });
         assert_eq!(refusal(&[BEGIN, BEGIN]), EncodeRefusal::UnpairedMarker { index: 1 });
         assert_eq!(refusal(&[END]), EncodeRefusal::UnpairedMarker { index: 0 });
-        assert_eq!(refusal(&[BEGIN, &[]]), EncodeRefusal::EmptyRecord { index: 1 });
-        for unreadable in [&b"text"[..], &[1, 99, 0, 0], &[1, 20, 9, 0], &[1, 23, 0]] {
+        for unreadable in [&b"text"[..], &[], &[1, 99, 0, 0], &[1, 20, 9, 0], &[1, 23, 0]] {
             assert!(matches!(refusal(&[NO_OP, unreadable]), EncodeRefusal::BadRecord { index: 1, .. }));
         }
         for call in [&[BEGIN][..], &[VERSION, END, NO_OP]] {

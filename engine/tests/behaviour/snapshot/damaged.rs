@@ -168,17 +168,18 @@ fn threads_share_the_batches_of_a_file_and_report_its_first_fault() {
     }
 }
 
-/// Readers took memory for the complete batch, up to 2 GiB, before they compared its CRC.
 #[test]
-fn a_batch_that_is_larger_than_any_of_kafka_is_refused() {
+fn a_wrong_length_is_found_before_a_reader_takes_memory_for_it() {
     let (place, size) = (Place::new(), (8 << 20) + 1);
-    for position in [0, 83] {
+    let with_length_at = |position: usize| {
         let mut bytes = small();
         bytes[position + 8..position + 12].copy_from_slice(&(size - 12_i32).to_be_bytes());
         bytes.resize(9 << 20, 0);
-        let (position, size) = (position as u64, size as u64);
-        assert_eq!(place.read(&bytes), Err(SnapshotFault::BatchTooLarge { position, size }));
-    }
+        bytes
+    };
+    let too_large = SnapshotFault::BatchTooLarge { position: 0, size: size as u64 };
+    assert_eq!(place.read(&with_length_at(0)), Err(too_large));
+    assert!(matches!(place.read(&with_length_at(83)), Err(SnapshotFault::BadCrc { position: 83, .. })));
 }
 
 /// `verify` accepted this file, and open refused it.

@@ -4,7 +4,7 @@ use crate::support::follower::{described, file, follow, id, leader, parts, recei
 use crate::support::records::{abort, begin, end, version};
 use crate::support::sim_node::{machine, open};
 use crate::support::snapshots::{checkpoint_names, lived, numbered};
-use crate::support::{batch, big_batch, voters_batch, wait};
+use crate::support::{batch, voters_batch, wait};
 use kraftlog::snapshot::{EncodeRefusal, SnapshotError};
 use kraftlog::{Bytes, Epoch, Offset};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions, Batches};
@@ -68,7 +68,6 @@ on_every_backend! {
             assert!(matches!(refusal(bad), EncodeRefusal::BadBatch { .. }));
         }
         assert_eq!(refusal(voters_batch(0, 1, 3)), EncodeRefusal::ControlBatch);
-        assert!(matches!(refusal(big_batch(0, 1, 8 << 20)), EncodeRefusal::BatchTooLarge { .. }));
         assert!(matches!(refusal(batch_of(&[vec![9, 9]])), EncodeRefusal::BadRecord { index: 0, .. }));
         assert_eq!(refusal(batch_of(&[begin(), abort()])), EncodeRefusal::AbortedTransaction { index: 1 });
 
