@@ -216,7 +216,7 @@ fn a_record_that_no_reader_would_accept_is_refused_and_the_batch_is_unchanged() 
     let data = BatchOptions::data(0, 0, 0);
     let control = BatchOptions::control(0, 0, 0);
     type Refused<'a> = (BatchOptions, Option<&'a [u8]>, &'a [u8], EncodeError);
-    let refused: [Refused<'_>; 5] = [
+    let refused: [Refused<'_>; 4] = [
         (data, Some(b"key"), b"value", EncodeError::KeyInDataBatch),
         (control, None, b"value", EncodeError::NoControlKey),
         (control, Some(&[0, 0, 2]), b"value", EncodeError::NoControlKey),

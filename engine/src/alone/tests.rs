@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::log::replay::Replayed;
+use crate::values::ids::{Offset, SnapshotId};
 use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, mpsc};

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::files::snapshot::without_log::read_batches;
+use kraftlog_codecs::batch::{Batch, Batches};
 use kraftlog_io::PortableDisk;
 use kraftlog_io::rt::block_on;
 use std::cell::Cell;
@@ -106,8 +107,6 @@ fn records_that_do_not_fit_into_one_batch_are_divided() {
     let lengths = |batch: Batch<'_>| {
         Vec::from_iter(batch.records().unwrap().map(|record| record.unwrap().payload().len()))
     };
-    let batches = Vec::from_iter(
-        kraftlog_codecs::batch::Batches::new(&complete).map(|(_, batch)| lengths(batch.unwrap())),
-    );
+    let batches = Vec::from_iter(Batches::new(&complete).map(|(_, batch)| lengths(batch.unwrap())));
     assert_eq!(batches, [&[50][..], &[60, 0], &[80], &[300], &[1]]);
 }
