@@ -2,17 +2,22 @@
 //! every way, every story of an identity, and a few random histories of one log and of a quorum. The binary `crash`
 //! also explores pairs, triples, and injected mistakes.
 //!
-//! Without `KRAFTLOG_CRASHES=all`, the two slowest tests take only a sample of their cases.
+//! Without `KRAFTLOG_CRASHES=all`, the slowest tests take only a sample of their cases.
 
 use kraftlog_tests::crash::exhaustive::{self, Bounds, Scenario};
 use kraftlog_tests::crash::identity::{self, STORIES};
+use kraftlog_tests::crash::mistakes::{NO_MISTAKE, STORE_MISTAKES};
+use kraftlog_tests::crash::store::{self, Case};
 use kraftlog_tests::crash::survival::{self, Results};
 use kraftlog_tests::crash::{Tally, Violation, cluster_id, faults, quorum, random};
 use kraftlog_tests::seeds::{each_seed, first_seed};
 
+fn takes_all() -> bool {
+    std::env::var("KRAFTLOG_CRASHES").is_ok_and(|value| value == "all")
+}
+
 fn sample<T>(cases: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
-    let is_all = std::env::var("KRAFTLOG_CRASHES").is_ok_and(|value| value == "all");
-    cases.into_iter().step_by(if is_all { 1 } else { 7 })
+    cases.into_iter().step_by(if takes_all() { 1 } else { 7 })
 }
 
 fn expect_none(what: &str, tally: &Tally, violation: Option<Violation>) {
@@ -61,6 +66,42 @@ fn a_member_that_upgrades_or_learns_its_cluster_id_has_the_old_state_or_the_new_
 
     let states = Vec::from_iter(tally.events.into_keys());
     assert_eq!(states, ["learned", "old state", "upgraded", "upgraded and learned"]);
+}
+
+#[test]
+fn each_call_of_a_raft_store_survives_a_power_cut_at_every_moment() {
+    let (cases, bounds) =
+        if takes_all() { (Case::all(), store::THOROUGH) } else { (Case::first_round(), store::QUICK) };
+    let mut tally = Tally::default();
+    let violation = cases.iter().find_map(|case| store::cut_power(case, bounds, &mut tally));
+    expect_none("calls of a store", &tally, violation);
+
+    println!("{:?}", tally.events);
+    assert!(tally.events.contains_key("second power cut"));
+}
+
+#[test]
+fn each_call_of_a_raft_store_survives_the_failure_of_every_step() {
+    let mut tally = Tally::default();
+    let violation = sample(Case::first_round()).find_map(|case| store::fail_steps(&case, &mut tally));
+    expect_none("failed steps of a store", &tally, violation);
+}
+
+#[test]
+fn each_mistake_in_a_call_of_a_raft_store_is_found() {
+    let mut missed = Vec::new();
+    for (subject, mistake) in STORE_MISTAKES {
+        match store::find(*subject, mistake, &mut Tally::default()) {
+            Some(found) => println!("{subject:?}, {}: {}: {:.150}", mistake.name, found.at, found.what),
+            None => missed.push((subject, mistake.name)),
+        }
+    }
+    assert_eq!(missed, []);
+
+    // The layer that makes the mistakes must not be what is found.
+    let mut tally = Tally::default();
+    let violation = store::find(store::Subject::FreeBefore, &NO_MISTAKE, &mut tally);
+    expect_none("no mistake", &tally, violation);
 }
 
 #[test]

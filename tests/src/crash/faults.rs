@@ -19,7 +19,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The ways in which an operation can fail.
-fn faults_of(op: Op) -> &'static [Fault] {
+pub(super) fn faults_of(op: Op) -> &'static [Fault] {
     const EIO: Fault = Fault::Fails(Errno::IO);
     const FULL: Fault = Fault::Fails(Errno::NOSPC);
     match op {

@@ -8,6 +8,7 @@
 //! causes none.
 
 use super::report::{Tally, Violation};
+use super::store::Subject;
 use super::wrong_disk::{names, wrong_rt};
 use kraftlog_io::sim::Machine;
 use kraftlog_io::{IoErrorKind, Op, Rt};
@@ -105,11 +106,67 @@ pub const MISTAKES: &[Mistake] = &[
     ),
 ];
 
+/// The mistakes of the [store of a Raft library](super::store). Each is made only during its call.
+pub const STORE_MISTAKES: &[(Subject, Mistake)] = &[
+    (Subject::AppendEntries, Mistake::new("entries are not synced", Op::Sync, ".log", Skipped)),
+    (
+        Subject::AppendEntries,
+        Mistake::new("the name of a new segment is not synced", Op::SyncDir, "", Skipped)
+            .covering(Covers::Done(Op::Create, ".log")),
+    ),
+    (Subject::AppendEntries, Mistake::new("a first index above 0 is not synced", Op::Sync, ".part", Skipped)),
+    (
+        Subject::TruncateTo,
+        Mistake::new("a shortened segment is not synced", Op::Sync, ".log", Skipped)
+            .covering(Covers::Done(Op::SetLen, ".log")),
+    ),
+    (Subject::TruncateTo, Mistake::new("the newer segments stay", Op::Remove, ".log", Skipped)),
+    (
+        Subject::TruncateTo,
+        Mistake::new("entries go before the lower end is durable", Op::SyncDir, "", Skipped)
+            .covering(Covers::Done(Op::Rename, "kraftlog.state.tmp")),
+    ),
+    (Subject::FreeBefore, Mistake::new("the empty snapshot is not synced", Op::Sync, ".part", Skipped)),
+    (Subject::FreeBefore, Mistake::new("no name is synced", Op::SyncDir, PARTITION_DIR, Skipped)),
+    (Subject::StartAt, Mistake::new("the empty snapshot is not synced", Op::Sync, ".part", Skipped)),
+    (
+        Subject::StartAt,
+        Mistake::new("the snapshot gets its name before the intent is durable", Op::SyncDir, "", Skipped)
+            .covering(Covers::Done(Op::Rename, "kraftlog.state.tmp")),
+    ),
+    (
+        Subject::StartAt,
+        Mistake::new("the old log goes before the snapshot has a durable name", Op::SyncDir, "", Skipped)
+            .covering(Covers::Done(Op::Rename, ".part")),
+    ),
+    (Subject::StoreOwnState, Mistake::new("the state is not synced", Op::Sync, OWN_STATE_TMP, Skipped)),
+    (
+        Subject::StoreOwnState,
+        Mistake::new("the state is renamed before its sync", Op::Sync, OWN_STATE_TMP, DoneAfter(Op::Rename)),
+    ),
+    (
+        Subject::StoreOwnState,
+        Mistake::new("the name of the state is not synced", Op::SyncDir, "", Skipped)
+            .covering(Covers::Done(Op::Rename, OWN_STATE_TMP)),
+    ),
+    (Subject::Snapshot, Mistake::new("the bytes are not synced", Op::Sync, ".part", Skipped)),
+    (
+        Subject::Snapshot,
+        Mistake::new("the file is renamed before its sync", Op::Sync, ".part", DoneAfter(Op::Rename)),
+    ),
+    (
+        Subject::Snapshot,
+        Mistake::new("the name is not synced", Op::SyncDir, "", Skipped)
+            .covering(Covers::Done(Op::Rename, ".part")),
+    ),
+];
+
 /// For comparison: the same layer, and no step is wrong. If the explorations find something here, the layer is
 /// to blame, and what they find with a mistake proves nothing.
 pub const NO_MISTAKE: Mistake = Mistake::new("no mistake", Op::Lock, "", Skipped);
 
 const PARTITION_DIR: &str = "__cluster_metadata-0";
+const OWN_STATE_TMP: &str = "kraftlog.own-state.tmp";
 /// How the file begins from which format makes the zero checkpoint.
 const ZERO_CHECKPOINT_PART: &str = "00000000000000000000-0000000000-";
 
@@ -123,18 +180,32 @@ impl Mistake {
     }
 
     pub(super) fn concerns(&self, op: Op, path: &Path) -> bool {
-        self.op == op && names(path, self.file)
+        self.op == op && names(path, self.file) && !IS_PAUSED.get()
     }
 }
 
 thread_local! {
     static INJECTED: Cell<Option<&'static Mistake>> = const { Cell::new(None) };
+    static IS_PAUSED: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Injects a mistake, or none, into every node that this thread starts from now on. That includes the nodes
 /// that open what a crash left: a mistake in the code is there in recovery too.
 pub fn inject(mistake: Option<&'static Mistake>) {
     INJECTED.set(mistake);
+}
+
+/// During a pause, the nodes of this thread do not make their mistake.
+pub(super) fn pause(is_paused: bool) {
+    IS_PAUSED.set(is_paused);
+}
+
+/// Does some work that begins with a [`pause`].
+pub(super) fn paused<T>(work: impl FnOnce() -> T) -> T {
+    pause(true);
+    let done = work();
+    pause(false);
+    done
 }
 
 /// What a node on this machine gets from outside, with the injected mistake.

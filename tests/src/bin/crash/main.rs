@@ -9,6 +9,7 @@
 //! crash --mistakes [--threads N]                        checks that every injected mistake is found
 //! crash --scenario NAME [--faults]                      one scenario, as a violation names it
 //! crash --identity N                                    one story of format and start, likewise
+//! crash --store N [--faults]                            one call of a Raft library on one log, likewise
 //! crash --loader                                        a node with a loader
 //! crash --cluster-id                                    a member upgrades to the cluster id, or learns it
 //! crash --repair                                        repairs and their undo, which no other form explores
@@ -26,7 +27,7 @@
 use kraftlog_tests::crash::exhaustive::{self, Bounds, Scenario};
 use kraftlog_tests::crash::mistakes::{self, MISTAKES, Mistake, NO_MISTAKE};
 use kraftlog_tests::crash::{
-    Tally, Violation, cluster_id, faults, identity, loader, quick, quorum, random, repair,
+    Tally, Violation, cluster_id, faults, identity, loader, quick, quorum, random, repair, store,
 };
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -49,6 +50,7 @@ struct Args {
     quorum: Option<u64>,
     quorums: Option<u64>,
     identity: Option<usize>,
+    store: Option<store::Case>,
     loader: bool,
     cluster_id: bool,
     repair: bool,
@@ -60,7 +62,7 @@ fn main() -> ExitCode {
         Ok(args) => args,
         Err(message) => {
             eprintln!(
-                "{message}\nusage: crash [--seed N] [--seconds N] [--threads N] [--save DIR] [--exhaustive | --part K/N | --quick | --mistakes | --scenario NAME [--faults] | --identity N | --loader | --cluster-id | --repair | --history N | --quorums N | --quorum N]"
+                "{message}\nusage: crash [--seed N] [--seconds N] [--threads N] [--save DIR] [--exhaustive | --part K/N | --quick | --mistakes | --scenario NAME [--faults] | --identity N | --store N [--faults] | --loader | --cluster-id | --repair | --history N | --quorums N | --quorum N]"
             );
             return ExitCode::from(2);
         }
@@ -80,6 +82,12 @@ fn main() -> ExitCode {
         }
     } else if let Some(story) = args.identity {
         identity::explore(story, &mut tally)
+    } else if let Some(case) = &args.store {
+        if args.faults {
+            store::fail_steps(case, &mut tally)
+        } else {
+            store::cut_power(case, store::THOROUGH, &mut tally)
+        }
     } else if args.loader {
         loader::explore(&mut tally)
     } else if args.cluster_id {
@@ -282,6 +290,7 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<Args, String> {
         quorum: None,
         quorums: None,
         identity: None,
+        store: None,
         loader: false,
         cluster_id: false,
         repair: false,
@@ -298,6 +307,11 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<Args, String> {
                 let story = usize::try_from(number(value()?)?).ok();
                 let known = story.filter(|story| *story < identity::STORIES.len());
                 args.identity = Some(known.ok_or(format!("there are {} stories", identity::STORIES.len()))?);
+            }
+            "--store" => {
+                let (cases, at) = (store::Case::all(), usize::try_from(number(value()?)?).ok());
+                let case = at.and_then(|at| cases.get(at)).cloned();
+                args.store = Some(case.ok_or(format!("there are {} cases", cases.len()))?);
             }
             "--loader" => args.loader = true,
             "--cluster-id" => args.cluster_id = true,
