@@ -1,10 +1,12 @@
 //! Random operations on a log and on a plain list of batches, which must agree after each operation and each restart.
+//! `store.rs` has the calls of a Raft library.
 //!
 //! `SEEDS=0..200` tries 200 sequences instead of 40. A failure prints the seed and the shortest sequence that was found.
 
 mod node;
 mod operation;
 mod reference;
+mod store;
 
 use crate::support::{self, Place, Way, run_on};
 use kraftlog::{LogConfig, Preallocation};
@@ -15,6 +17,7 @@ use proptest::collection::vec;
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 use std::collections::BTreeSet;
+use std::fmt::Debug;
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::thread;
@@ -46,19 +49,31 @@ async fn run(place: &Place, seed: u64, operations: &[Operation]) -> Result<BTree
     Ok(node.effective)
 }
 
-/// Tries the operations of this seed. If they fail, leaves out as many as possible.
 fn try_seed(seed: u64, place: impl Fn() -> Place) -> BTreeSet<String> {
-    let ran = |operations: &[Operation]| {
+    try_operations(seed, generate(seed, vec(operation(), OPERATIONS)), |operations| {
         let place = place();
-        let ran = catch_unwind(AssertUnwindSafe(|| place.run(run(&place, seed, operations))));
-        ran.unwrap_or_else(|panic| Err(format!("panic: {:?}", panic.downcast_ref::<String>())))
-    };
+        place.run(run(&place, seed, operations))
+    })
+}
+
+fn generate<T>(seed: u64, strategy: impl Strategy<Value = T>) -> T {
     let mut bytes = [0; 32];
     bytes[..8].copy_from_slice(&seed.to_le_bytes());
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &bytes);
     let mut runner = TestRunner::new_with_rng(Config::default(), rng);
-    let operations = vec(operation(), OPERATIONS).new_tree(&mut runner).expect("operations");
-    let mut operations = operations.current();
+    strategy.new_tree(&mut runner).expect("operations").current()
+}
+
+/// Tries the operations of this seed. If they fail, leaves out as many as possible.
+fn try_operations<O: Clone + Debug>(
+    seed: u64,
+    mut operations: Vec<O>,
+    run: impl Fn(&[O]) -> Result<BTreeSet<String>, String>,
+) -> BTreeSet<String> {
+    let ran = |operations: &[O]| {
+        let ran = catch_unwind(AssertUnwindSafe(|| run(operations)));
+        ran.unwrap_or_else(|panic| Err(format!("panic: {:?}", panic.downcast_ref::<String>())))
+    };
     let mut why = match ran(&operations) {
         Ok(effective) => return effective,
         Err(why) => why,
