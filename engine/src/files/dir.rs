@@ -39,7 +39,18 @@ pub(crate) struct DirInner {
     end_of_lost_log: Mutex<Option<Offset>>,
     /// The cluster id, if a node has stored it here after its start. An open log uses it at once.
     pub(crate) learned_cluster_id: SharedClusterId,
+    /// Locked while `meta.properties` is compared and written.
+    pub(crate) identity_writer: futures_util::lock::Mutex<IdentityWriter>,
     lock: UnblockDrop<Lock>,
+}
+
+/// Who may write `meta.properties`.
+pub(crate) enum IdentityWriter {
+    AnyHandle,
+    /// It knows the content, and does not read the file again.
+    Node,
+    /// Nobody: the next sync can return `Ok` although the data is lost.
+    SyncFailed(IoError),
 }
 
 /// A cluster id that is set once, when it is durable.
@@ -157,6 +168,7 @@ impl MetadataDir {
             next_log: AtomicU64::new(0),
             end_of_lost_log: Mutex::new(None),
             learned_cluster_id: Arc::default(),
+            identity_writer: futures_util::lock::Mutex::new(IdentityWriter::AnyHandle),
             lock,
         });
         MetadataDir { inner, held: Arc::new(held) }

@@ -182,6 +182,11 @@ pub enum StartError {
     /// The thread that writes the files panicked.
     #[error("the I/O thread panicked while it wrote the cluster id; start the node again")]
     LearningLaneGone,
+
+    /// The node id for `MetadataDir::write_identity` is negative.
+    #[error("invalid node id {id}: it must not be negative")]
+    #[non_exhaustive]
+    InvalidNodeId { id: NodeId },
 }
 
 pub(super) fn list(dirs: &[PathBuf]) -> String {
@@ -202,7 +207,9 @@ impl StartError {
             | StartError::OtherCluster { .. }
             | StartError::Disagreement { .. }
             | StartError::UnexpectedMetadataLog { .. } => ErrorKind::Refused,
-            StartError::InvalidClusterId { .. } | StartError::InvalidId { .. } => ErrorKind::Invalid,
+            StartError::InvalidClusterId { .. }
+            | StartError::InvalidId { .. }
+            | StartError::InvalidNodeId { .. } => ErrorKind::Invalid,
             StartError::NoAnswer => ErrorKind::Retry,
             StartError::Log(error) | StartError::Dir(error) => error.kind(),
             StartError::MetadataDirUnavailable { cause: LogDirError::Malformed { .. }, .. } => {
@@ -225,6 +232,7 @@ impl StartError {
             | StartError::PartlyFormatted { .. } => "NotFormatted",
             StartError::VoterLostItsDirectoryId { .. } => "DirectoryIdMissing",
             StartError::InvalidClusterId { .. } => "InvalidClusterId",
+            StartError::InvalidNodeId { .. } => "InvalidNodeId",
             StartError::Identity(error) => error.name(),
             StartError::MetadataDirUnavailable { cause, .. } => cause.name(),
             StartError::UnexpectedMetadataLog { .. }

@@ -5,6 +5,7 @@ use super::ensemble::{DirState, Ensemble};
 use super::survey::{DirSurvey, survey};
 use crate::bootstrap::zero_checkpoint_has_voters;
 use crate::recover::decide::decision::recorded_voters;
+use crate::values::config::LogConfig;
 use crate::values::ids::NodeId;
 use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::names;
@@ -64,17 +65,35 @@ impl StartFindings {
         let ensemble = Ensemble::load(disk, &config.all_dirs(), config.metadata_dir()).await;
         ensemble.check_no_shortage()?;
 
-        let is_blank =
-            |path: &Path| matches!(ensemble.dir(path).map(|dir| &dir.state), Some(DirState::Blank));
-        let mut blank = survey(disk, &ensemble).await?;
-        blank.retain(|survey| is_blank(&survey.path));
+        let blank = blank_dirs(disk, &ensemble).await?;
+        let log_config = config.has_role(ProcessRole::Controller).then(|| config.log_config());
         Ok(StartFindings {
             node_id: config.node_id(),
             role: role(disk, config).await?,
             is_copy: !config.has_role(ProcessRole::Broker) && !config.has_role(ProcessRole::Controller),
             blank,
             misplaced_log: misplaced_log(disk, &ensemble).await,
-            recorded_id: recorded_id(disk, config, &ensemble).await,
+            recorded_id: recorded_id(disk, &ensemble, config.node_id(), log_config).await,
+            ensemble,
+        })
+    }
+
+    /// The same for a metadata directory alone, whose node may be a controller.
+    pub(super) async fn of_dir(
+        disk: &dyn Disk,
+        dir: &Path,
+        node_id: NodeId,
+    ) -> Result<StartFindings, IoError> {
+        let ensemble = Ensemble::load(disk, &[dir.to_path_buf()], dir).await;
+        ensemble.check_no_shortage()?;
+
+        Ok(StartFindings {
+            node_id,
+            role: role_of_controller(disk, dir).await?,
+            is_copy: false,
+            blank: blank_dirs(disk, &ensemble).await?,
+            misplaced_log: None,
+            recorded_id: recorded_id(disk, &ensemble, node_id, Some(LogConfig::default())).await,
             ensemble,
         })
     }
@@ -101,6 +120,13 @@ pub async fn check_log(disk: &dyn Disk, config: &NodeConfig) -> Result<(), OpenE
     recorded_voters(disk, config.metadata_dir(), &config.log_config()).await.map(drop)
 }
 
+async fn blank_dirs(disk: &dyn Disk, ensemble: &Ensemble) -> Result<Vec<DirSurvey>, IoError> {
+    let is_blank = |path: &Path| matches!(ensemble.dir(path).map(|dir| &dir.state), Some(DirState::Blank));
+    let mut blank = survey(disk, ensemble).await?;
+    blank.retain(|survey| is_blank(&survey.path));
+    Ok(blank)
+}
+
 async fn role(disk: &dyn Disk, config: &NodeConfig) -> Result<StartRole, IoError> {
     if !config.has_role(ProcessRole::Controller) {
         return Ok(StartRole::Broker);
@@ -108,8 +134,12 @@ async fn role(disk: &dyn Disk, config: &NodeConfig) -> Result<StartRole, IoError
     if config.static_voters().iter().any(|voter| voter.id == config.node_id()) {
         return Ok(StartRole::BootstrapController);
     }
+    role_of_controller(disk, config.metadata_dir()).await
+}
 
-    match zero_checkpoint_has_voters(disk, config.metadata_dir()).await {
+/// For one that is no static voter.
+async fn role_of_controller(disk: &dyn Disk, dir: &Path) -> Result<StartRole, IoError> {
+    match zero_checkpoint_has_voters(disk, dir).await {
         Err(error) if error.is_shortage() => Err(error),
         // A checkpoint that cannot be read counts as one with voters, as a damaged one does.
         Ok(true) | Err(_) => Ok(StartRole::BootstrapController),
@@ -136,18 +166,18 @@ pub async fn misplaced_log(disk: &dyn Disk, ensemble: &Ensemble) -> Option<PathB
     None
 }
 
-/// A voter whose directory gets another id is no voter any more, and nobody would notice.
+/// A voter whose directory gets another id is no voter any more, and nobody would notice. Only a controller has a `log_config`.
 async fn recorded_id(
     disk: &dyn Disk,
-    config: &NodeConfig,
     ensemble: &Ensemble,
+    node_id: NodeId,
+    log_config: Option<LogConfig>,
 ) -> Result<Option<Uuid>, OpenError> {
-    let props = ensemble.dir(config.metadata_dir()).and_then(|dir| dir.props());
+    let props = ensemble.dir(ensemble.metadata_dir()).and_then(|dir| dir.props());
     let has_lost_its_id = props.is_some_and(|props| props.directory_id.is_none());
-    if !has_lost_its_id || !config.has_role(ProcessRole::Controller) {
-        return Ok(None);
-    }
-    let voters = recorded_voters(disk, config.metadata_dir(), &config.log_config()).await?;
-    let own = voters.iter().flat_map(|set| &set.voters).find(|voter| voter.id == config.node_id().0);
+    let Some(log_config) = log_config.filter(|_| has_lost_its_id) else { return Ok(None) };
+
+    let voters = recorded_voters(disk, ensemble.metadata_dir(), &log_config).await?;
+    let own = voters.iter().flat_map(|set| &set.voters).find(|voter| voter.id == node_id.0);
     Ok(own.map(|voter| voter.directory_id).filter(|id| *id != Uuid::ZERO))
 }

@@ -7,7 +7,8 @@
 //! A broker or an observer controller need not be formatted (KIP-1262): it starts with empty directories, and
 //! [`Node::learn_cluster_id`] stores the id that its cluster reports. Until then, `meta.properties` has version 2, which no
 //! released Kafka can read. A bootstrap controller must be formatted. So must a new disk beside a formatted one. A program that knows
-//! the cluster id can set [`StartOptions::cluster_id`] instead of learning it.
+//! the cluster id can set [`StartOptions::cluster_id`] instead of learning it. One that has no `Node` calls
+//! [`MetadataDir::write_identity`].
 //!
 //! ```no_run
 //! use kraftlog::node::{ControllerAnswer, LearnedClusterId, Node, NodeConfig};
@@ -31,6 +32,7 @@
 //! The caller's thread decides, and a short lane, `kraftlog-files`, reads and writes. Their locks guard the identity files and
 //! the cluster id; they take no lock of a log.
 
+mod bare_identity;
 mod bootstrap_servers;
 pub(crate) mod cluster_id;
 mod config;
@@ -71,7 +73,7 @@ pub(crate) use fetch_limits::FetchLimits;
 pub(crate) use identity_files::IdentityFiles;
 pub(crate) use survey::{DirSurvey, survey};
 
-use crate::files::dir::{MetadataDir, open_rt, real_path};
+use crate::files::dir::{IdentityWriter, MetadataDir, open_rt, real_path};
 use crate::log::handle::MetadataLog;
 use crate::values::config::LogConfig;
 use crate::values::ids::NodeId;
@@ -203,6 +205,7 @@ impl Node {
         let dir = start.config.metadata_dir().to_path_buf();
         let dir = if has_own_runtime { dir } else { unblock(move || real_path(&dir)).await? };
         let metadata_dir = MetadataDir::with_rt(&dir, Arc::clone(&start.rt), backend).await?;
+        *metadata_dir.inner().identity_writer.lock().await = IdentityWriter::Node;
         let (locking, metadata_lock) = (start.clone(), Arc::clone(metadata_dir.inner()));
         let (locks, offline) = unblock(move || locking.lock_data_dirs(&plan, metadata_lock)).await?;
 
