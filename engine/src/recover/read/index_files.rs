@@ -4,14 +4,19 @@
 
 use crate::recover::read::found_dir::small_file;
 use crate::values::ids::Offset;
+use bytes::BytesMut;
+use kraftlog_codecs::batch::{BatchHeader, HEADER_BYTES};
 use kraftlog_codecs::index::{
     INDEX_BYTES_MAX, OffsetEntry, OffsetIndex, TIME_INDEX_BYTES_MAX, TimeEntry, TimeIndex,
 };
 use kraftlog_codecs::names;
-use kraftlog_io::{Disk, IoError};
+use kraftlog_io::{Disk, IoError, IoErrorKind, OpenHow};
 use std::path::Path;
 
-/// The index files of one segment. Whether their entries belong to batches is not checked here.
+/// The entry for a first batch with one record and the time 0. A power cut can leave the same bytes in the place of any other entry.
+const ZERO_ENTRY: TimeEntry = TimeEntry { timestamp: 0, relative_offset: 0 };
+
+/// The index files of one segment. Whether their entries belong to batches is checked here only for [`ZERO_ENTRY`].
 #[derive(Default)]
 pub(crate) struct IndexFiles {
     pub(crate) offsets: Option<Vec<OffsetEntry>>,
@@ -39,6 +44,9 @@ impl IndexFiles {
             files.time_bytes = Some(bytes.len());
             match TimeIndex::check(&bytes) {
                 Ok(index) => files.times = Some(index.entries().collect()),
+                Err(_) if bytes == ZERO_ENTRY.encode() && has_zero_entry(disk, part_dir, base).await? => {
+                    files.times = Some(vec![ZERO_ENTRY]);
+                }
                 Err(fault) => files.time_fault = Some(fault.to_string()),
             }
         }
@@ -66,4 +74,15 @@ impl IndexFiles {
         let last = offsets.map(|entry| entry.relative_offset).max(times.map(|entry| entry.relative_offset));
         Offset(base.0.saturating_add(last.map_or(0, |last| i64::from(last) + 1)))
     }
+}
+
+/// True if [`ZERO_ENTRY`] describes the first batch of the segment.
+async fn has_zero_entry(disk: &dyn Disk, part_dir: &Path, base: Offset) -> Result<bool, IoError> {
+    let file = match disk.open(&part_dir.join(names::segment_name(base.0)), OpenHow::Read).await {
+        Err(error) if error.kind() == IoErrorKind::NotFound => return Ok(false),
+        opened => opened?,
+    };
+    let front = file.read_at(0, HEADER_BYTES, BytesMut::new()).await?;
+    Ok(BatchHeader::parse(&front)
+        .is_ok_and(|first| (first.max_timestamp, first.last_offset()) == (0, base.0)))
 }

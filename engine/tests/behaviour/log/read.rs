@@ -1,9 +1,10 @@
 //! Reads, rolls and index files.
 
 use crate::support::{append, batch, batch_at, big_batch, lead, wait};
-use kraftlog::bare_log::{Isolation, LogError};
+use kraftlog::bare_log::{Isolation, LogError, Scanned};
 use kraftlog::{Epoch, ErrorKind, LogConfig, Offset};
-use kraftlog_codecs::index::OffsetIndex;
+use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
+use kraftlog_codecs::index::{OffsetIndex, TimeEntry};
 
 fn small_segments() -> LogConfig {
     let mut config = LogConfig::default();
@@ -214,6 +215,31 @@ on_every_backend! {
         place.put_segment(0, &sound);
         let (log, _) = place.open();
         assert_eq!(wait(log.read(Offset(last), Isolation::Uncommitted, 1)).unwrap().start, Offset(last - 4));
+    }
+
+    // The entry for such a batch has only zeros, which a power cut can leave of any entry.
+    fn a_time_index_of_zeros_is_believed_only_if_the_first_batch_has_the_time_zero(place: &Place) {
+        for (time, records, is_zero) in [(0, 1, true), (0, 2, false), (7, 1, false)] {
+            let place = place.another();
+            let (log, _) = place.open_with(LogConfig::for_own_records());
+            for _ in 0..10 {
+                let mut bytes = Vec::new();
+                let mut builder = BatchBuilder::new(&mut bytes, BatchOptions::data(0, 0, time));
+                (0..records).for_each(|_| builder.append(None, &[b'x'; 1000]).unwrap());
+                builder.finish();
+                log.append_at(log.end_offset(), Epoch(1), bytes).unwrap().durable_blocking().unwrap();
+            }
+            log.close_blocking().unwrap();
+            let path = place.segment(0).with_extension("timeindex");
+            let written = place.read(&path);
+            assert_eq!(written, TimeEntry { timestamp: time, relative_offset: records - 1 }.encode());
+
+            place.write(&path, [0; 12]);
+            let (log, report) = place.open_with(LogConfig::for_own_records());
+            assert_eq!((report.indexes_rebuilt.is_empty(), report.scanned == Scanned::Tail), (is_zero, is_zero), "{report}");
+            log.close_blocking().unwrap();
+            assert_eq!(place.read(&path), written);
+        }
     }
 
     // "Corrupt index found ... non-zero size but last offset no larger than base offset": they are rebuilt, and reads are right.
