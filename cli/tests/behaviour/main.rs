@@ -53,6 +53,8 @@ mod one_verdict;
 mod open_after_loss;
 mod other_nodes;
 mod other_records;
+#[cfg(feature = "observe")]
+mod own_consensus;
 mod partitions_of_kafka;
 #[cfg(all(feature = "observe", target_os = "linux"))]
 mod released_output;

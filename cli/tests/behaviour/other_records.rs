@@ -84,7 +84,8 @@ fn a_node_with_records_of_its_own_gets_the_same_advice() {
     for line in ["verify d", "repair d --yes", "info -c F", "check-start -c F"] {
         assert!(calm(&place, line).contains(NOT_KAFKAS), "{line}");
     }
-    place.run(&["verify", "d"]).expect(1, "BadRecord (foreign)");
+    place.run(&["verify", "d"]).expect(0, NOT_KAFKAS);
+    place.run(&["verify", "-c", "F"]).expect(1, "BadRecord (foreign)");
 }
 
 #[test]
@@ -103,6 +104,8 @@ fn a_torn_write_is_left_to_the_program() {
     let text = calm(&place, "verify d");
     assert!(text.contains("TornTail") && text.contains("open it with its program"), "{text}");
     calm(&place, "repair d --yes");
+    #[cfg(feature = "observe")]
+    place.run(&["backup", "d", "--to", "store"]).expect(0, "offsets 0 to 5");
 
     open(&place, "d").close_blocking().unwrap();
     assert!(!calm(&place, "verify d").contains("TornTail"));

@@ -1,6 +1,7 @@
 //! The public view of what recovery finds in a partition directory.
 
 use crate::log_state::catalog::Catalog;
+use crate::log_state::own_state::OWN_STATE_FILE;
 use crate::log_state::state::State;
 use crate::log_state::vote::{Forgotten, NEW_VOTER_FILE};
 use crate::recover::read::found_dir::{FoundDir, FoundSegment, read_all_entries};
@@ -102,6 +103,12 @@ impl LogFiles {
     /// The content of `quorum-state`.
     pub fn vote(&self) -> Option<&QuorumState> {
         self.found.quorum.as_ref()
+    }
+
+    /// True if a program has stored a state of its own here, also if that is damaged or lost.
+    pub fn has_own_state(&self) -> bool {
+        self.found.state.as_ref().is_some_and(|state| state.has_own_state)
+            || self.found.entries.iter().any(|entry| entry.name == OWN_STATE_FILE)
     }
 
     /// The path of the file that marks a voter which must catch up before it votes, if there is one.

@@ -20,6 +20,9 @@ pub use crate::recover::read::found_dir::{RESTORE_MARKS, RESTORE_STAGE_DIR};
 pub use crate::values::config::SEGMENT_BYTES_MAX;
 pub use crate::values::outcome::control::KRAFT_VERSION_MAX;
 
+/// More than the file [`OWN_STATE_FILE`] can have.
+pub const OWN_STATE_FILE_BYTES_MAX: usize = 2 * crate::log_state::own_state::OWN_STATE_BYTES_MAX;
+
 // Readers.
 pub use crate::files::snapshot::inspect::inspect as inspect_snapshot;
 pub use crate::files::snapshot::without_log::file_changed_error;

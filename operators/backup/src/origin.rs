@@ -11,6 +11,7 @@ use kraftlog_core::Offset;
 use kraftlog_core::codecs::batch::BatchHeader;
 use kraftlog_core::codecs::names::QUORUM_STATE;
 use kraftlog_core::codecs::uuid::Uuid;
+use kraftlog_core::internal::OWN_STATE_FILE;
 use kraftlog_core::io::rt::block_on;
 use kraftlog_core::io::{Disk, IoErrorKind};
 use kraftlog_tools::offline::{
@@ -24,6 +25,8 @@ use std::sync::Arc;
 const EPOCHS_KEPT: usize = 32;
 const TOPIC_IDS_KEPT: usize = 200;
 const CLUSTER_ID_BYTES_MAX: usize = 1 << 10;
+/// It stands for the cluster id of a program's log without `meta.properties`.
+const NO_CLUSTER: &str = "no-cluster";
 
 pub(crate) struct Origin {
     disk: Arc<dyn Disk>,
@@ -86,8 +89,8 @@ impl Origin {
         };
         let newest = newest?;
 
-        let cluster_id = directory.report.cluster_id.clone().filter(|id| id.len() <= CLUSTER_ID_BYTES_MAX);
-        let cluster_id = cluster_id.ok_or_else(|| nothing("cluster id in a meta.properties"))?;
+        let cluster_id = cluster_of(&directory.report).filter(|id| id.len() <= CLUSTER_ID_BYTES_MAX);
+        let cluster_id = cluster_id.ok_or_else(|| nothing("cluster id in a meta.properties"))?.to_owned();
 
         if newest.end == Offset::ZERO {
             return Err(nothing("records"));
@@ -105,8 +108,10 @@ impl Origin {
         }
 
         // A restore refuses a vote that it cannot read, but needs none.
-        if self.directory.report.findings.iter().any(|finding| finding.kind == Kind::QuorumStateInvalid) {
-            excerpt.files.retain(|(path, _)| !path.ends_with(QUORUM_STATE));
+        for (kind, name) in [(Kind::QuorumStateInvalid, QUORUM_STATE), (Kind::OwnStateLost, OWN_STATE_FILE)] {
+            if self.directory.report.findings.iter().any(|finding| finding.kind == kind) {
+                excerpt.files.retain(|(path, _)| !path.ends_with(name));
+            }
         }
         if !self.findings.is_empty() {
             let text = self.findings.join("\n") + "\n";
@@ -160,11 +165,16 @@ pub(crate) fn refuse_if_unusable(
     }
 }
 
+/// `None` if the directory lacks an identity that it needs.
+pub(crate) fn cluster_of(report: &NodeReport) -> Option<&str> {
+    report.cluster_id.as_deref().or(report.needs_no_identity.then_some(NO_CLUSTER))
+}
+
 /// True if its cluster is known, and if `newest` has the state at the end of the log, as far as the files of that log show.
 fn has_whole_state(report: &NodeReport, newest: &Excerpt) -> bool {
     let Some(log) = &report.log else { return false };
 
-    let is_identified = report.cluster_id.is_some() && report.verdict() != Verdict::Foreign;
+    let is_identified = cluster_of(report).is_some() && report.verdict() != Verdict::Foreign;
     let reaches_end = newest.end > Offset::ZERO
         && (log.last_epoch, log.end) == (newest.last_epoch, newest.end)
         && log.snapshots.iter().all(|id| id.end_offset <= newest.end);

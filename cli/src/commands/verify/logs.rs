@@ -119,12 +119,13 @@ impl<'a> Logs<'a> {
         }
 
         if let Some(path) = self.newest() {
-            line(
-                out,
-                format_args!(
-                    "{path} has the newest log. If the quorum is lost, give all of them to `kraftlog restore`."
-                ),
-            )?;
+            let is_kafkas = self.report.nodes.iter().all(|node| !node.has_other_records);
+            let advice = if is_kafkas {
+                " If the quorum is lost, give all of them to `kraftlog restore`."
+            } else {
+                ""
+            };
+            line(out, format_args!("{path} has the newest log.{advice}"))?;
             out.line("")?;
         }
         if self.report.comparisons.iter().any(|pair| !pair.relation.may_be_one_history()) {

@@ -10,6 +10,7 @@ use crate::error::{BackupError, Obstacle};
 use crate::line::Line;
 use crate::manifest::Manifest;
 use crate::name::BackupName;
+use crate::origin::cluster_of;
 use crate::source::UnsoundOrigin;
 use crate::store::{Listing, Store};
 use kraftlog_core::Offset;
@@ -181,7 +182,7 @@ impl StoreCheck<'_> {
                 .report;
 
         if report.position() != Some(candidate.backup.position())
-            || report.cluster_id != Some(manifest.cluster_id)
+            || cluster_of(&report) != Some(&manifest.cluster_id)
         {
             let why = "its content is not what its name says".to_owned();
             return Err(BackupError::Damaged { name: candidate.name(), why });

@@ -7,7 +7,10 @@ use kraftlog_codecs::batch::BatchHeader;
 use kraftlog_codecs::partition_metadata::PartitionMetadata;
 use kraftlog_codecs::secrets::Length;
 use kraftlog_codecs::{epochs, names};
-use kraftlog_core::internal::{META_PROPERTIES_BYTES_MAX, checkpoint_path, epochs_from, file_changed_error};
+use kraftlog_core::internal::{
+    META_PROPERTIES_BYTES_MAX, OWN_STATE_FILE, OWN_STATE_FILE_BYTES_MAX, checkpoint_path, epochs_from,
+    file_changed_error,
+};
 use kraftlog_core::{Epoch, Offset, SnapshotId};
 use kraftlog_io::disk::read_file;
 use kraftlog_io::{Disk, IoError};
@@ -91,7 +94,8 @@ impl Directory {
     /// Plans a copy that has the state before the offset `reach`, and all later records that [`records`](Directory::records) visits. If the
     /// directory does not reach back that far without a gap, the copy begins with the oldest state that does.
     ///
-    /// It has one snapshot, or none if it begins at zero. `adds_newest_snapshot` adds the one from which a node starts.
+    /// It has one snapshot, or none if it begins at zero. `adds_newest_snapshot` adds the one from which a node starts. A log with
+    /// [other records](super::NodeReport::has_other_records) always gets that one, because its program may keep more in it than the log has.
     ///
     /// # Errors
     /// Those of the disk, also if a file has changed since it was read.
@@ -109,6 +113,7 @@ impl Directory {
             Some(log) => (log.epoch, log.end_offset),
             None => (last.map_or(Epoch::ZERO, |id| id.epoch), newest.start()),
         };
+        let adds_newest_snapshot = adds_newest_snapshot || self.report.has_other_records;
         let mut files = Vec::new();
         for id in base.into_iter().chain(last.filter(|id| adds_newest_snapshot && Some(*id) != base)) {
             let path = checkpoint_path(&self.report.part_dir, id);
@@ -167,6 +172,8 @@ impl Directory {
         entries.retain(|entry| entry.start_offset < offsets.end.0);
         // It is read after the log, so that it knows the epoch of the last batch.
         let vote = read_file(disk, &self.report.part_dir.join(names::QUORUM_STATE), 1 << 20).await?;
+        let own_state =
+            read_file(disk, &self.report.part_dir.join(OWN_STATE_FILE), OWN_STATE_FILE_BYTES_MAX).await?;
         let files = [
             (
                 names::LEADER_EPOCH_CHECKPOINT,
@@ -174,6 +181,7 @@ impl Directory {
             ),
             (names::PARTITION_METADATA, Some(PartitionMetadata::CLUSTER_METADATA.format().into())),
             (names::QUORUM_STATE, vote),
+            (OWN_STATE_FILE, own_state),
         ];
         Ok(files
             .into_iter()

@@ -309,6 +309,10 @@ kinds! {
          An only voter would begin an empty cluster, so restore it from a copy of its log:\n  \
          kraftlog restore -c CONFIG --from DIR"
     );
+    /// `kraftlog.own-state`, in which a program keeps its vote, is damaged or missing.
+    OwnStateLost: Corrupt, Operator(
+        "this node could vote twice in one term; keep the directory, remove the node from its quorum, and add one with a new directory"
+    );
 }
 
 impl Kind {

@@ -77,7 +77,10 @@ pub struct NodeReport {
     /// this one until it stopped, this log is no older copy.
     pub confirmed_by: Option<NodeId>,
     /// The checksums are right, but the records are those of another program than Kafka. No repair changes such a log.
+    /// They are only a note, unless the target has a configuration, or the directory has traces of a KRaft node.
     pub has_other_records: bool,
+    /// It has no `meta.properties`, and is the log of a program that needs none.
+    pub needs_no_identity: bool,
     pub(crate) map: LogMap,
     pub(crate) part_dir: PathBuf,
     /// The snapshot from which a node starts replaces the log.

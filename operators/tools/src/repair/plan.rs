@@ -131,7 +131,8 @@ impl RepairPlan {
     }
 
     /// Returns true if only findings with [`Remedy::Advice`] remain. If it mends other findings, records that are
-    /// [not understood](Finding::is_left_by_repair) may remain, too. Otherwise the plan has no changes.
+    /// [not understood](Finding::is_left_by_repair) may remain, too. It is false for a log with
+    /// [other records](NodeReport::has_other_records). If it is false, the plan has no changes.
     pub fn is_possible(&self) -> bool {
         is_possible(&self.before, &self.after)
     }
@@ -181,7 +182,8 @@ fn is_possible(before: &NodeReport, after: &NodeReport) -> bool {
     let can_remain = |finding: &Finding| is_advice(finding) || finding.is_left_by_repair();
     let has_work = !before.findings.iter().all(can_remain);
 
-    only_advice_remains(after) || (has_work && after.findings.iter().all(can_remain))
+    !before.has_other_records
+        && (only_advice_remains(after) || (has_work && after.findings.iter().all(can_remain)))
 }
 
 fn only_advice_remains(node: &NodeReport) -> bool {

@@ -367,6 +367,9 @@ pub(super) fn is_passed_by_replay(finding: &Finding) -> bool {
 
 /// A restore writes the voters and the vote, so it must know their form.
 fn refuse_if_not_continued(Directory { report, details, .. }: &Directory) -> Result<(), CopyError> {
+    if let Some(note) = &details.own_records {
+        return Err(CopyError::NotUnderstood(Box::new(note.clone())));
+    }
     let newer_quorum = report.not_understood().find(|limit| limit.kind == Kind::UnsupportedKRaftVersion);
 
     match (&details.cannot_continue, newer_quorum) {

@@ -44,7 +44,7 @@ pub enum CopyError {
     Io(#[from] IoError),
     #[error(transparent)]
     Unsound(Box<Finding>),
-    /// A control record has a version that this build does not know.
+    /// A control record has a version that this build does not know, or the records are those of another program.
     #[error(transparent)]
     NotUnderstood(Box<Finding>),
 }

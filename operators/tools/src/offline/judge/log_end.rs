@@ -20,10 +20,11 @@ pub(super) async fn check(
     job: Job<'_>,
     found: &LogFiles,
     snapshots: &[Inspected],
+    sound: &[SnapshotId],
     log: &mut Log,
     report: &mut NodeReport,
 ) -> Result<Option<SnapshotPlan>, IoError> {
-    let (part_dir, sound) = (&job.place.part_dir, &report.map.snapshots);
+    let part_dir = &job.place.part_dir;
     let EndVerdict { refusal, faults, reached, end } =
         judge_end(job.disk, found, &log.read, log.extent, snapshots, sound, report.membership()).await?;
 

@@ -23,6 +23,7 @@ pub(crate) mod no_log;
 pub(crate) mod node;
 pub(crate) mod other_records;
 pub(crate) mod partitions;
+mod program;
 mod records;
 mod refusal;
 mod same_state;

@@ -5,7 +5,7 @@ use super::records::Records;
 use super::segments::Log;
 use super::snapshots::Snapshots;
 use super::{
-    epochs, identity, listing, log_end, no_log, other_records, refusal, segments, snapshots, voters,
+    epochs, identity, listing, log_end, no_log, other_records, program, refusal, segments, snapshots, voters,
 };
 use crate::offline::finding::Finding;
 use crate::offline::history::History;
@@ -34,6 +34,8 @@ pub(crate) struct Details {
     pub(crate) unusable: Option<OpenError>,
     /// Why this build cannot continue the log, although its bytes are intact: a newer kind of quorum, or a migration from ZooKeeper.
     pub(crate) cannot_continue: Option<OpenError>,
+    /// The note which says that the log is a program's, with records of its own.
+    pub(crate) own_records: Option<Finding>,
     /// Why recovery refuses the first damage in the log, or a snapshot that it needs.
     pub(crate) damage: Option<OpenError>,
     /// File, position, and cause of the first record in the log that cannot be decoded, if that is damage.
@@ -150,17 +152,32 @@ async fn check_log(
         .chain(found.snapshots().known().map(|(_, len)| len));
     let bytes = lengths.fold(0, u64::saturating_add);
     (job.progress)(Progress::Begin(Task::Read, bytes));
-    let (mut log, read) = read_files(job, found, report).await?;
+    let (mut log, mut read) = read_files(job, found, report).await?;
     let newer_quorum = log.records.newer_quorum().or(read.records.newer_quorum());
-    let snapshots = read.inspected;
-    log.records.add_snapshots(read.records);
+    log.records.add_snapshots(std::mem::take(&mut read.records));
     let is_of_node = report.cluster_id.is_some() || found.vote().is_some();
     report.has_other_records = log.records.are_of_other_program(is_of_node);
+    let is_of_program = program::is_of_program(job, found, &log.records, &read, report).await?;
+    let own_records = (is_of_program && log.records.take_for_own()).then(|| program::note(job));
+    if is_of_program {
+        program::excuse_identity(job, report).await?;
+    }
+    if let Some(note) = &own_records {
+        report.has_other_records = true;
+        report.findings.retain(|finding| !other_records::is_about_values(finding));
+        report.notes.retain(|note| !other_records::is_about_values(note));
+        report.add(note.clone());
+        read.accept_any_values();
+    }
+    read.report(job, is_of_program, report);
+
+    let Snapshots { inspected: snapshots, misplaced, .. } = read;
     let cannot_continue = newer_quorum.or(log.records.migration_refusal());
-    report.map.snapshots = read.sound;
-    report.add_all(read.findings);
     let voter_set = voters::find(part_dir, found, config, &snapshots, &log.records, report);
-    let plan = log_end::check(job, found, &snapshots, &mut log, report).await?;
+    // An open lets only these replace its log.
+    let mut in_place = report.map.snapshots.clone();
+    in_place.retain(|id| misplaced.iter().all(|one| one.id != *id));
+    let plan = log_end::check(job, found, &snapshots, &in_place, &mut log, report).await?;
     let replacement = plan.as_ref().and_then(|plan| plan.truncate_fully_to);
     if let (true, Some(plan)) = (log.is_whole, &plan) {
         log.derived.extend(epochs::check_file(job, found, &snapshots, &log.read, plan));
@@ -181,7 +198,7 @@ async fn check_log(
     }
     report.add_all(log.records.unfinished_migration());
     report.add_all(log.records.no_metadata_version());
-    if job.options.deep {
+    if job.options.deep && own_records.is_none() {
         super::deep::check(job, &log, report).await?;
     }
     if log.is_whole {
@@ -190,12 +207,15 @@ async fn check_log(
         offer_start_at_snapshot(&log, report);
     }
     // Only now is it known which damage can hide records.
-    check_partitions(job.disk, report).await?;
+    if own_records.is_none() {
+        check_partitions(job.disk, report).await?;
+    }
 
     let undecodable = log.records.undecodable.filter(|_| !report.has_other_records);
     Ok(Details {
         unusable: None,
         cannot_continue,
+        own_records,
         damage: log.refusal,
         undecodable: undecodable.map(|bad| (bad.path, bad.position, bad.value)),
         vote: found.vote().cloned(),

@@ -1,10 +1,12 @@
-//! Recognizes a log whose records are not Kafka's, and gives its findings next steps that fit.
+//! Recognizes a log whose records are not Kafka's, and gives their findings next steps that fit.
 //!
 //! A program can keep any bytes in a log (`LogConfig::for_own_records`), and no file must say so. The sign is that the
 //! checksums are right, that most records cannot be read, and that no record sets a metadata.version. A few bad records in
 //! the log of a cluster never look like this.
 //!
-//! The findings keep their kinds. No repair changes such a log, because only its program knows which records it needs.
+//! Such records are a finding, unless `program` makes a note of them.
+//!
+//! The other findings keep their kinds. No repair changes such a log, because only its program knows which records it needs.
 
 use crate::offline::finding::Finding;
 use crate::offline::kind::{Kind, Remedy, Verdict};
@@ -46,8 +48,23 @@ impl Tally {
         let is_mostly_unreadable = self.unknown + self.undecodable > self.known;
         let may_be_newer = is_of_node && self.undecodable == 0;
 
-        is_mostly_unreadable && !may_be_newer && self.bad_batches == self.undecodable
+        is_mostly_unreadable && !may_be_newer && self.has_whole_batches()
     }
+
+    /// True if each batch can be split into its records.
+    pub(super) fn has_whole_batches(self) -> bool {
+        self.bad_batches == self.undecodable
+    }
+
+    pub(super) fn is_empty(self) -> bool {
+        self.known + self.unknown + self.bad_batches == 0
+    }
+}
+
+/// True for what the bytes of a program cause if they are taken for Kafka's records.
+pub(super) fn is_about_values(finding: &Finding) -> bool {
+    finding.expected == RECORDS_OF_KRAFT
+        || matches!(finding.kind, Kind::UnknownRecordType | Kind::UnknownField | Kind::UnsupportedFeature)
 }
 
 /// Replaces each next step that takes the directory for that of a KRaft node.
@@ -73,8 +90,11 @@ pub(super) fn advise(report: &mut NodeReport) {
 fn is_of_sound_log(finding: &Finding) -> bool {
     let is_about_records = finding.expected == RECORDS_OF_KRAFT
         || matches!(finding.kind, Kind::UnknownRecordType | Kind::ReplayConflict | Kind::SnapshotContent);
-    let lacks_identity = finding.kind == Kind::DirectoryHasData && finding.remedy == Remedy::Identity;
-    is_about_records || lacks_identity
+    is_about_records || lacks_identity(finding)
+}
+
+pub(super) fn lacks_identity(finding: &Finding) -> bool {
+    finding.kind == Kind::DirectoryHasData && finding.remedy == Remedy::Identity
 }
 
 /// `None` if its next step fits any log.

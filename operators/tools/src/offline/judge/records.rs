@@ -50,6 +50,7 @@ pub(super) struct Records {
     pub(super) registered_dirs: Option<Located<Vec<Uuid>>>,
     /// The log has metadata records.
     pub(super) has_data: bool,
+    pub(super) has_leader_change: bool,
     /// A metadata.version has taken effect.
     pub(super) is_bootstrapped: bool,
     /// A record sets one, whether it has taken effect or not.
@@ -118,6 +119,20 @@ impl Records {
         !is_of_cluster && self.tally.shows_other_records(is_of_node)
     }
 
+    /// True if neither the log nor a snapshot after offset zero has a data record.
+    pub(super) fn are_none(&self) -> bool {
+        self.tally.is_empty()
+    }
+
+    /// For the log of a program. Returns true if its records are its own, and then forgets those that look like Kafka's by chance.
+    pub(super) fn take_for_own(&mut self) -> bool {
+        let are_own = !self.has_metadata_version && self.tally.has_whole_batches();
+        if are_own {
+            (self.migration, self.registered_dirs, self.old_registration) = (None, None, None);
+        }
+        are_own
+    }
+
     /// Why a restore refuses these records.
     pub(super) fn migration_refusal(&self) -> Option<OpenError> {
         refuse_migration(self.migration.as_ref().map(|state| (state.offset, state.value))).err()
@@ -165,7 +180,7 @@ impl Records {
                 self.add_unknown(source, record.offset, &unknown);
             }
             match control {
-                ControlRecord::LeaderChange(_) => has_leader_change = true,
+                ControlRecord::LeaderChange(_) => (has_leader_change, self.has_leader_change) = (true, true),
                 ControlRecord::Voters(voters) if source.snapshot.is_none() => {
                     self.voters.push(source.locate(record.offset, voters))
                 }

@@ -83,6 +83,10 @@ pub(super) fn finding(part_dir: &Path, error: OpenError) -> Result<Option<Findin
             "version 0 or 1",
             format!("version {version}"),
         ),
+        OpenError::OwnStateLost { path, exists, .. } => {
+            let found = if exists { "other bytes" } else { "no file" };
+            Finding::new(Kind::OwnStateLost, path, "the state of a program, with a right CRC", found)
+        }
         OpenError::VoterSetMismatch { path, recorded, configured } => {
             let (added, removed) = (&configured - &recorded, &recorded - &configured);
             let found = format!("the stored voters {recorded:?}; added {added:?}, removed {removed:?}");
@@ -124,7 +128,6 @@ pub(super) fn finding(part_dir: &Path, error: OpenError) -> Result<Option<Findin
         | OpenError::NoSpace { .. }
         | OpenError::NodeIdMismatch { .. }
         | OpenError::NotAlone { .. }
-        | OpenError::OwnStateLost { .. }
         | OpenError::DamagedAlone { .. }
         | OpenError::FolderLost { .. } => {
             unreachable!("none of the rules that verify calls returns this: {error}")

@@ -1,5 +1,6 @@
 //! Reads every snapshot completely, and decides which of the unusable ones the log does not need.
 
+use super::other_records::is_about_values;
 use super::records::{Records, Source};
 use super::segments::Log;
 use crate::offline::chain::content_of;
@@ -12,7 +13,7 @@ use kraftlog_core::internal::{
     Inspected, LogExtent, LogFiles, checkpoint_path, epoch_at, is_in_place, is_redundant, with_causes,
 };
 use kraftlog_core::snapshot::{SnapshotFault, read_batches};
-use kraftlog_core::{SnapshotId, VoterSet};
+use kraftlog_core::{Epoch, SnapshotId, VoterSet};
 use kraftlog_io::IoError;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -20,19 +21,63 @@ use std::path::Path;
 /// What the snapshots contain.
 pub(super) struct Snapshots {
     pub(super) inspected: Vec<Inspected>,
-    /// Those that can be used, oldest first.
+    /// Those that can be used, unless they are misplaced. Oldest first.
     pub(super) sound: Vec<SnapshotId>,
+    /// Those whose batches have other offsets or epochs than Kafka gives them.
+    pub(super) misplaced: Vec<Misplaced>,
     pub(super) findings: Vec<Finding>,
     pub(super) records: Records,
 }
 
+/// No reader uses these fields. In a snapshot of Kafka, they show that a batch is missing, or that the file was renamed.
+pub(super) struct Misplaced {
+    pub(super) id: SnapshotId,
+    finding: Finding,
+    /// All batches have epoch 0, and its id has not. So its writer does not fill these fields as Kafka does.
+    has_no_epochs: bool,
+}
+
+impl Snapshots {
+    /// True if one of them has no fault at all, or lacks only its epochs.
+    pub(super) fn has_complete_one(&self) -> bool {
+        self.sound.iter().any(|id| self.misplaced.iter().all(|one| one.id != *id || one.has_no_epochs))
+    }
+
+    /// For the log of a program with records of its own.
+    pub(super) fn accept_any_values(&mut self) {
+        self.findings.retain(|finding| !is_about_values(finding));
+        self.sound = self.inspected.iter().filter(|one| one.content.is_ok()).map(|one| one.id).collect();
+    }
+
+    /// Adds the findings or notes about [`misplaced`](Snapshots::misplaced), and the others. Sets the snapshots of the report.
+    pub(super) fn report(&mut self, job: Job<'_>, is_of_program: bool, report: &mut NodeReport) {
+        report.map.snapshots = std::mem::take(&mut self.sound);
+        report.add_all(self.findings.drain(..));
+
+        for Misplaced { id, finding, has_no_epochs } in &self.misplaced {
+            if is_of_program || (*has_no_epochs && job.place.config.is_none()) {
+                let note = Finding { kind: Kind::NotChecked, ..finding.clone() };
+                report.add(note.as_note("an open accepts that, but a missing batch would not be noticed"));
+            } else {
+                reject(report, *id, finding.clone());
+            }
+        }
+    }
+}
+
 /// One file is open at a time.
 pub(super) async fn read_all(job: Job<'_>, found: &LogFiles, records: Records) -> Result<Snapshots, IoError> {
-    let mut all = Snapshots { inspected: Vec::new(), sound: Vec::new(), findings: Vec::new(), records };
+    let mut all = Snapshots {
+        inspected: Vec::new(),
+        sound: Vec::new(),
+        misplaced: Vec::new(),
+        findings: Vec::new(),
+        records,
+    };
     let records = &mut all.records;
     for (id, len) in Vec::from_iter(found.snapshots().known()) {
         let path = &checkpoint_path(&job.place.part_dir, id);
-        let (mut next, mut misplaced) = (0, None);
+        let (mut next, mut misplaced, mut has_no_epochs) = (0, None, id.epoch != Epoch::ZERO);
         let read = read_batches(job.disk, path, |position, batch| {
             (job.progress)(Progress::Bytes(batch.bytes().len() as u64));
             records.check(Source { path, position, snapshot: Some(id.end_offset) }, batch);
@@ -44,13 +89,19 @@ pub(super) async fn read_all(job: Job<'_>, found: &LogFiles, records: Records) -
                     Some(Finding::new(Kind::SnapshotInvalid, path, expected, found).at(position, None));
             }
             next = batch.header().next_offset();
+            has_no_epochs &= batch.header().leader_epoch == 0;
         });
         let content = content_of(read.await)?;
         let mut findings = std::mem::take(&mut records.findings);
-        findings.extend(content.as_ref().err().map(|fault| damaged(path, fault)).or(misplaced));
+        findings.extend(content.as_ref().err().map(|fault| damaged(path, fault)));
+        let misplaced = misplaced.filter(|_| content.is_ok());
+        let may_lack_batch = misplaced.is_some() && !has_no_epochs;
+        all.misplaced.extend(misplaced.map(|finding| Misplaced { id, finding, has_no_epochs }));
         if content.is_ok() && findings.iter().all(Finding::is_not_understood) {
             all.sound.push(id);
-            records.forget_migration_before(id.end_offset);
+            if !may_lack_batch {
+                records.forget_migration_before(id.end_offset);
+            }
         }
         all.findings.extend(findings);
         all.inspected.push(Inspected { id, len, content });
