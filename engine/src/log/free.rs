@@ -21,7 +21,8 @@ use kraftlog_codecs::batch::BatchHeader;
 use kraftlog_io::IoErrorKind;
 
 impl MetadataLog {
-    /// Removes committed records before `offset`, and returns the new log start. On return, the removal is durable.
+    /// Removes committed records before `offset`, and returns the new log start. On return, the removal is durable. Only if the disk has refused
+    /// to store that start, a restart can bring back records whose segment still exists.
     ///
     /// The records of one batch stay or go together. So the log may start below `offset`.
     /// A file is removed when all its records are. The last segment stays, unless it is larger than the free space.
@@ -44,16 +45,16 @@ impl MetadataLog {
     }
 
     /// Lets a log of [your own records](crate::LogConfig::for_own_records) start after the snapshot `id`, which you keep elsewhere. Make that
-    /// snapshot durable first. Returns the new log start; on return, it is durable, and everything before it counts as committed.
+    /// snapshot durable first. Everything before its end then counts as committed. Returns the new log start.
     ///
     /// As Raft demands, the later entries stay if the log has the last entry of the snapshot, with the same epoch. This is then
-    /// [`free_before`](Self::free_before). Otherwise the log begins again, empty, at `id.end_offset`. At or below the log start, nothing changes.
+    /// [`free_before`](Self::free_before). Otherwise the log begins again, empty and durably, at `id.end_offset`. At or below the log start, nothing changes.
     ///
     /// A crash leaves the new log or the old one. The old one may lack entries that contradict the snapshot, and so can never be committed.
     ///
     /// # Errors
-    /// [`LogError::NotOwnRecords`]. The kind `Refused` if the snapshot contradicts committed entries, and
-    /// [`SnapshotError::WouldLoseState`] if you keep your state in snapshots of this log; use [`store_snapshot`](Self::store_snapshot) then.
+    /// [`LogError::NotOwnRecords`]. The kind `Refused` if the snapshot contradicts committed entries.
+    /// [`SnapshotError::WouldLoseState`] if a log with a snapshot of your state would begin again; use [`store_snapshot`](Self::store_snapshot) then.
     /// Those of `store_snapshot` and `free_before`.
     ///
     /// # Cancel safety

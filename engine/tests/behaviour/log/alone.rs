@@ -1,6 +1,6 @@
 //! A log without a quorum, with the records of one program. `open_alone` always uses the real disk.
 
-use crate::support::{NO_OP, append_from_leader, batch, chain, voters_batch, wait};
+use crate::support::{NO_OP, append_from_leader, batch, voters_batch, wait};
 use kraftlog::bare_log::{Leader, LogError, MetadataDir, MetadataLog, OpenError, Replayed, Role};
 use kraftlog::codecs::quorum::{QuorumState, VersionData, Vote};
 use kraftlog::codecs::uuid::Uuid;
@@ -384,7 +384,9 @@ fn freeing_does_not_overtake_a_snapshot_that_is_still_written() {
 #[test]
 fn no_removal_prefers_a_later_empty_snapshot_to_the_state() {
     let folder = tempfile::tempdir().unwrap();
-    let log = open_bare(folder.path(), LogConfig::for_own_records()).unwrap();
+    let mut unguarded = LogConfig::default();
+    unguarded.check_records = false;
+    let log = open_bare(folder.path(), unguarded).unwrap();
     wait(log.initialize_leader_epoch(Epoch(1))).unwrap();
     let [state, empty] = [&["state"][..], &[]].map(|records| {
         append(&log, &["a"]);
