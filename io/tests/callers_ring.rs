@@ -189,7 +189,17 @@ fn a_task_that_is_dropped_in_a_living_runtime_waits_for_its_write() {
 
 #[test]
 fn a_blocking_call_is_refused_while_a_resting_runtime_has_the_write_of_a_dropped_task() {
-    let is_refused = || catch_unwind(|| kraftlog_io::rt::block_on(async {})).is_err();
+    let is_refused = || {
+        let (sender, answer) = futures_channel::oneshot::channel();
+        let send_later = async {
+            std::thread::spawn(move || {
+                std::thread::sleep(std::time::Duration::from_millis(200));
+                sender.send(())
+            });
+            answer.await
+        };
+        catch_unwind(AssertUnwindSafe(|| kraftlog_io::rt::block_on(send_later))).is_err()
+    };
     if runtime().is_none() {
         return;
     }

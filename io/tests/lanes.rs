@@ -237,7 +237,7 @@ fn a_lane_that_panics_drops_what_it_owns_so_that_clients_are_notified() {
 }
 
 #[test]
-fn a_blocking_call_inside_a_lane_or_a_blocked_future_panics() {
+fn a_blocking_call_that_waits_inside_a_lane_or_inside_a_call_of_the_engine_panics() {
     on_each_back_end(|rt, dir| {
         let (tell, told) = channel();
         rt.spawn_busy_lane(
@@ -245,7 +245,7 @@ fn a_blocking_call_inside_a_lane_or_a_blocked_future_panics() {
             dir,
             Box::new(move |_| {
                 Box::pin(async move {
-                    tell.send(catch_unwind(|| block_on(async {})).is_err()).unwrap();
+                    tell.send(catch_unwind(|| block_on(std::future::pending::<()>())).is_err()).unwrap();
                 })
             }),
         )

@@ -68,12 +68,8 @@ fn restart<L: Log>(base: &Path, dying: Option<usize>) -> Spent {
         assert!(must(process.status(), base).success(), "the process has appended");
     }
 
-    let (spent, node) = clock::once(|| vote(L::open(&base.join(L::NAME))));
+    let (spent, _node) = clock::once(|| vote(L::open(&base.join(L::NAME))));
     println!("  {:<19} {:>8}", L::NAME, shown(spent.wall));
-
-    // The other side must not pay for a close that continues on a thread.
-    drop(node);
-    clock::rest(clock::REST_AFTER_BURST);
     spent
 }
 

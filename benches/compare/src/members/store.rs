@@ -102,6 +102,13 @@ impl Store {
     }
 }
 
+/// Without this, the close would continue on a thread of the log.
+impl Drop for Store {
+    fn drop(&mut self) {
+        let _ = self.log.clone().close_blocking();
+    }
+}
+
 // The first entry has the index 1. Until the log has it, the index 0 stands for "none", with the term 0.
 impl Storage for Store {
     fn initial_state(&self) -> raft::Result<RaftState> {

@@ -126,11 +126,11 @@ on_every_backend! {
         assert_eq!(log.latest_snapshot(), Some(id(10, 1)));
     }
 
-    fn after_records_that_are_too_large_the_writer_is_still_usable(place: &Place) {
+    fn after_refused_records_the_writer_is_still_usable(place: &Place) {
         let log = lived(place, 5);
         let mut writer = log.create_snapshot_blocking(id(8, 1)).unwrap();
-        let too_large = writer.append_blocking(&[vec![1u8; 8 << 20]]).unwrap_err();
-        assert!(matches!(too_large, SnapshotError::Records(_)), "{too_large}");
+        let refused = writer.append_blocking(&[[1, 99, 0, 0]]).unwrap_err();
+        assert!(matches!(refused, SnapshotError::Records(_)), "{refused}");
         writer.append_blocking(&[NO_OP]).unwrap();
         assert_eq!(writer.freeze_blocking().unwrap().records, 3);
     }
