@@ -4,6 +4,7 @@
 //! append, these two wake-ups take longer than everything else except the disk. So if the lane sleeps, the client borrows it and
 //! commits the append on its own thread, with the same steps. If the lane is busy, the append waits in the queue as usual.
 
+use crate::lane::shared::state::BorrowedLane;
 use crate::log::append::AsLeader;
 use crate::log::handle::MetadataLog;
 use crate::log::leader_batch::LeaderBatch;
@@ -40,15 +41,19 @@ impl MetadataLog {
         let (ticket, lane) =
             self.enqueue_and_borrow(permit, |tail| leader.push(tail, &mut batch, |_| Ok(())))?;
 
-        if let Some(mut lane) = lane {
-            match AssertUnwindSafe(lane.get().serve_borrower()).catch_unwind().await {
-                Ok(has_more) => lane.give_back(has_more),
-                Err(panic) => {
-                    lane.get().borrowers_panic = Some(Mutex::new(panic));
-                    lane.give_back(true);
-                }
-            }
-        }
+        serve(lane).await;
         ticket.durable().await
+    }
+}
+
+/// Commits the append of the client, if it has got the lane. Not for a future that may be dropped.
+pub(super) async fn serve(lane: Option<BorrowedLane<'_>>) {
+    let Some(mut lane) = lane else { return };
+    match AssertUnwindSafe(lane.get().serve_borrower()).catch_unwind().await {
+        Ok(has_more) => lane.give_back(has_more),
+        Err(panic) => {
+            lane.get().borrowers_panic = Some(Mutex::new(panic));
+            lane.give_back(true);
+        }
     }
 }

@@ -3,10 +3,13 @@
 //! Each entry is a batch of its own, so the log can be truncated, and can start, at each one. Those of a call are one operation in the queue.
 
 use crate::log::append::check_continues;
+use crate::log::append_until_durable::serve;
+use crate::log::enqueue::Tail;
 use crate::log::handle::MetadataLog;
 use crate::log::leader_batch::{batch_bytes_if_equal, build_at_end, check_fits_segment};
 use crate::log::ticket::Ticket;
 use crate::log_state::checked::BatchSummary;
+use crate::sync::blocking::block_on;
 use crate::values::config::{LogConfig, SEGMENT_BYTES_MAX};
 use crate::values::engine_error::EngineError;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
@@ -27,6 +30,8 @@ impl MetadataLog {
     ///
     /// Each entry is one batch, so [`truncate_to`](Self::truncate_to) and [`start_at`](Self::start_at) are exact. A crash can keep the first
     /// entries of a call, and lose the others. You decide who may append: this call does not look at a vote.
+    ///
+    /// A synchronous store is faster with [`write_entries_on_caller`](LogConfig::write_entries_on_caller).
     ///
     /// A new log of [your own records](LogConfig::for_own_records) may begin above offset 0. It then [starts](Self::start_at) there, after epoch 0.
     ///
@@ -53,11 +58,20 @@ impl MetadataLog {
             Box::pin(self.start_at(SnapshotId { end_offset: first, epoch: Epoch::ZERO })).await?;
         }
 
-        let queued = self.enqueue(permit, |tail| {
+        let push = |tail: &mut Tail<'_>| {
             self.check_place(tail.order, first, entries.epochs(), known)?;
             Ok::<_, AppendError>(tail.push_placed(entries.bytes, entries.batches, None))
-        });
-        Ok(queued?)
+        };
+        if !shared.config.write_entries_on_caller {
+            return Ok(self.enqueue(permit, push)?);
+        }
+
+        // No drop of this future can interrupt a blocking call.
+        block_on(&*shared.rt, async {
+            let (ticket, lane) = self.enqueue_and_borrow(permit, push)?;
+            serve(lane).await;
+            Ok(ticket)
+        })
     }
 }
 

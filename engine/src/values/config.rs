@@ -126,6 +126,10 @@ pub struct LogConfig {
     pub load_threads: Option<NonZeroUsize>,
     /// Delays the retention until another part of the program has copied the records.
     pub retention_hold: Option<RetentionHold>,
+    /// For a store whose thread waits for each [`append_entries`](crate::MetadataLog::append_entries): if the log has nothing else to do, that call
+    /// blocks, and writes the entries itself. That saves two wake-ups of threads. The call then has the rules of
+    /// [`append_records_and_wait`](crate::MetadataLog::append_records_and_wait), and panics in a task of a simulated machine.
+    pub write_entries_on_caller: bool,
     /// Set by [`open_alone`](crate::MetadataLog::open_alone).
     pub(crate) is_alone: bool,
     /// Set by [`for_own_records`](Self::for_own_records) and by `open_alone`: no Kafka reads the snapshots, so they may be empty.
@@ -158,6 +162,7 @@ impl Default for LogConfig {
             check_records: true,
             load_threads: None,
             retention_hold: None,
+            write_entries_on_caller: false,
             is_alone: false,
             has_own_records: false,
         }

@@ -8,6 +8,7 @@ use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, SnapshotId};
 use protobuf::Message;
 use raft::prelude::{ConfState, Entry, HardState, RaftState, Snapshot, Storage};
 use raft::{GetEntriesContext, StorageError};
+use std::iter::zip;
 use std::path::Path;
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error + Send + Sync>>;
@@ -24,7 +25,9 @@ pub(crate) struct Store {
 impl Store {
     pub(crate) fn open(dir: &Path) -> Result<Store> {
         let dir = block_on(MetadataDir::open(dir, BackendChoice::Auto))?;
-        let (log, _) = block_on(MetadataLog::open(dir, LogConfig::for_own_records()))?;
+        let mut config = LogConfig::for_own_records();
+        config.write_entries_on_caller = true;
+        let (log, _) = block_on(MetadataLog::open(dir, config))?;
         Ok(Store { log, snapshot: Snapshot::default() })
     }
 
@@ -36,9 +39,10 @@ impl Store {
             block_on(self.log.truncate_to(first))?;
         }
 
-        let encode = |entry: &Entry| Ok((epoch(entry.term)?, entry.write_to_bytes()?));
-        let encoded = entries.iter().map(encode).collect::<Result<Vec<_>>>()?;
-        block_on(self.log.append_entries(first, encoded))?.durable_blocking()?;
+        let epochs = entries.iter().map(|entry| epoch(entry.term)).collect::<Result<Vec<_>>>()?;
+        let bytes =
+            entries.iter().map(|entry| entry.write_to_bytes().expect("an entry has no required field"));
+        block_on(self.log.append_entries(first, zip(epochs, bytes)))?.durable_blocking()?;
         Ok(())
     }
 

@@ -180,3 +180,21 @@ async fn a_synchronous_store_works_inside_a_task() {
     });
     assert_eq!(task.await.unwrap(), 2);
 }
+
+#[test]
+fn a_synchronous_store_writes_its_entries_itself_while_the_log_is_idle() {
+    let (folder, mut config) = (tempfile::tempdir().unwrap(), LogConfig::for_own_records());
+    config.write_entries_on_caller = true;
+    let dir = block_on(MetadataDir::open(folder.path(), BackendChoice::Auto)).unwrap();
+    let (log, _) = MetadataLog::open_blocking(dir, config).unwrap();
+
+    let was_durable = |first: &i64| {
+        let ticket = block_on(log.append_entries(Offset(*first), [(Epoch(1), [1])])).unwrap();
+        let is_settled = ticket.is_settled();
+        ticket.durable_blocking().unwrap();
+        is_settled
+    };
+    assert!((0..200).filter(was_durable).count() > 0);
+    log.close_blocking().unwrap();
+    assert_eq!(content(&try_open_real(folder.path()).unwrap()), (0, vec![1; 200]));
+}
