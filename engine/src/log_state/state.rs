@@ -262,6 +262,11 @@ impl State {
         Some(())
     }
 
+    /// The size of the largest group. `None` in the files of older builds, and if no group was announced.
+    pub(crate) fn announced_group_bytes(&self) -> Option<u64> {
+        Some(self.group_bytes_max).filter(|bytes| *bytes > 0 && self.next_epochs.is_some())
+    }
+
     /// True if the last epoch is above the one before it.
     fn last_epoch_ascends(&self) -> bool {
         let [.., before, last] = self.epochs.as_slice() else { return true };

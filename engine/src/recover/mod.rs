@@ -25,7 +25,7 @@
 //! | log start above zero without a snapshot that covers it | `MissingSnapshot` |
 //! | snapshot beyond the end, with our intent, or after Kafka has used the directory | the snapshot replaces the log, unless the node cannot have fetched it |
 //! | closed cleanly, all files as recorded | only the last batch is read |
-//! | not closed | everything after the last durable batch is read, and written again with the same bytes |
+//! | not closed | everything after the last durable batch is read and synced; the last group is first written again with the same bytes |
 //! | state file that depends on a lost snapshot, or does not say on which | the log after the newest snapshot is also searched for voters and kraft.version |
 //! | no state file, or one from before Kafka used the directory | everything is read and written again |
 //! | state file that says that a read has found damage | an observer reads everything |

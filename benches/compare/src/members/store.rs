@@ -27,6 +27,8 @@ impl Store {
         let dir = block_on(MetadataDir::open(dir, BackendChoice::Auto))?;
         let mut config = LogConfig::for_own_records();
         config.write_entries_on_caller = true;
+        // As large as a file of raft-engine. An open reads the index of each segment.
+        config.segment_bytes_max = 128 << 20;
         let (log, _) = block_on(MetadataLog::open(dir, config))?;
         Ok(Store { log, snapshot: Snapshot::default() })
     }

@@ -5,7 +5,7 @@
 //! Several batches can be in memory: the one that is read, those that wait for the caller, and those that the caller keeps. The memory
 //! of a large batch is used again after the caller has dropped it.
 
-use crate::files::snapshot::complete::{BatchScan, SnapshotSummary, Step, check_crc};
+use crate::files::snapshot::complete::{BatchScan, FRONT_BYTES, SnapshotSummary, Step, check_crc};
 use crate::values::snapshot::fault::SnapshotFault;
 use crate::values::snapshot::head::SnapshotHead;
 use bytes::{Bytes, BytesMut};
@@ -137,10 +137,13 @@ impl<'a> Batches<'a> {
             }
 
             let left = usize::try_from(self.len - self.read).unwrap_or(usize::MAX);
-            let piece = READ_BYTES.min(left);
+            let missing = self.scan.missing(self.buf.len());
+            // What is read after the end of a large batch must be copied to the memory of the next one.
+            let is_large = self.scan.open_header().is_some_and(|header| header.size() >= READ_BYTES);
+            let piece = READ_BYTES.min(left).min(if is_large { missing + FRONT_BYTES } else { usize::MAX });
             // Reserve space for the complete batch and this piece at once. The scan has compared the size of the batch with
             // the length of the file.
-            self.reserve(self.scan.missing(self.buf.len()).min(left) + piece);
+            self.reserve(missing.min(left) + if is_large { FRONT_BYTES } else { piece });
             let had = self.buf.len();
             self.buf = self.file.read_at(self.read, piece, std::mem::take(&mut self.buf)).await?;
             let now = self.buf.len() - had;

@@ -28,7 +28,7 @@ use crate::recover::read::kafka_signs::KafkaSign;
 use crate::recover::read::known_segment::KnownSegment;
 use crate::values::ids::{Offset, SnapshotId};
 use crate::values::outcome::open_error::OpenError;
-use crate::values::outcome::open_report::TornTail;
+use crate::values::outcome::open_report::{Scanned, TornTail};
 use bytes::{Bytes, BytesMut};
 use kraftlog_codecs::epochs::EpochEntry;
 use kraftlog_codecs::names;
@@ -206,10 +206,16 @@ impl Apply<'_> {
 
     /// Writes the bytes again that the page cache may have and the disk may not. A sync alone is not enough:
     /// after a failed sync, the next one returns success without having written them.
+    ///
+    /// The log writes a group only after the sync of the one before it. So if `kraftlog.state` has announced the groups, only
+    /// the last one needs this.
     async fn rewrite(&mut self, scan_result: &ScanResult) -> Result<(), OpenError> {
         let Some((first, from)) = scan_result.rewrite_from else { return Ok(()) };
+        let state = self.found.current_state().filter(|_| scan_result.scanned == Scanned::SinceDurable);
+        let group_bytes_max = state.and_then(State::announced_group_bytes).unwrap_or(u64::MAX);
+
         for (at, known) in scan_result.segments.iter().enumerate().skip(first) {
-            let from = if at == first { from } else { 0 };
+            let from = if at == first { from } else { 0 }.max(known.valid.saturating_sub(group_bytes_max));
             let file = self.disk.open(&known.path, OpenHow::Write).await?;
             if from < known.valid {
                 check_len_max(&*file, known.valid)?;

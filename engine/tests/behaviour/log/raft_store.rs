@@ -1,10 +1,12 @@
 //! The log as the store of a Raft library. The model and the crash tests try these calls in many orders.
 
+use crate::support::sim_node::{machine, try_open};
 use crate::support::{NO_OP, Place, wait};
 use kraftlog::bare_log::{AppendError, Isolation, MetadataDir, OpenError};
 use kraftlog::io::{BackendChoice, rt::block_on};
 use kraftlog::snapshot::{SnapshotError, SnapshotReader};
 use kraftlog::{EngineError, Epoch, ErrorKind, LogConfig, MetadataLog, Offset, SnapshotId};
+use kraftlog_io::sim::{Latency, Machine};
 use std::path::Path;
 
 fn open(place: &Place) -> MetadataLog {
@@ -197,4 +199,22 @@ fn a_synchronous_store_writes_its_entries_itself_while_the_log_is_idle() {
     assert!((0..200).filter(was_durable).count() > 0);
     log.close_blocking().unwrap();
     assert_eq!(content(&try_open_real(folder.path()).unwrap()), (0, vec![1; 200]));
+}
+
+#[test]
+fn after_a_kill_only_the_last_group_is_written_again() {
+    let (killed, entry) = (machine(Latency::None), [(Epoch(1), [7; 900])]);
+    let log = killed.block_on(async {
+        let (log, _) = try_open(&killed, LogConfig::for_own_records()).await.unwrap();
+        // The first announcement has no durable batch from which open could continue, so a larger group renews it.
+        append(&log, 0, &[1]).await.unwrap();
+        for first in 1..50 {
+            log.append_entries(Offset(first), entry).await.unwrap().durable().await.unwrap();
+        }
+        log
+    });
+
+    let restarted = Machine::with_disk(killed.disk().crash(1), Latency::None, 1);
+    let (_log, report) = restarted.block_on(try_open(&restarted, LogConfig::for_own_records())).unwrap();
+    assert_eq!((report.end, report.rewritten_bytes), (log.end_offset(), 1024));
 }
