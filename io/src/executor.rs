@@ -41,7 +41,8 @@ impl Wake for Parker {
     }
 }
 
-/// Runs a future to its end on the calling thread. That also works inside a task, of which the whole thread then waits: a log has threads of its own.
+/// Runs a future to its end on the calling thread. For a future of kraftlog, that also works inside a task, because a log has threads of its own. The other
+/// tasks of this thread wait meanwhile.
 ///
 /// # Panics
 /// If the future is not ready, and could wait for this thread: on that of a [`LocalExecutor`](crate::LocalExecutor), and in code

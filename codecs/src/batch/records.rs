@@ -281,7 +281,7 @@ fn strict_record(mut reader: Reader<'_>, index: i32, control: bool) -> Result<Ke
         return Err(DecodeError::BadKey);
     };
     let value_length = body.varint()?;
-    // The decoder of metadata records refuses an empty one.
+    // A control record needs a value. A data record may be empty; the decoder of metadata records refuses that.
     if value_length < i32::from(control) {
         return Err(DecodeError::BadValue);
     }

@@ -346,7 +346,7 @@ impl MetadataLog {
     /// See [`activate`](MetadataLog::activate).
     ///
     /// # Panics
-    /// If it would wait for its own thread, which is that of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor).
+    /// On the thread of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor), and in code that the log calls.
     pub fn activate_blocking(
         &self,
         epoch: Epoch,

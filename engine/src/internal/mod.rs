@@ -11,7 +11,7 @@ mod snapshots;
 
 // Names, limits, and modes of files.
 pub use crate::files::steps::{RECORDS_MODE, SNAPSHOT_MODE, mode_of, protect_records};
-pub use crate::log_state::own_state::OWN_STATE_FILE;
+pub use crate::log_state::own_state::{OWN_STATE_FILE, OWN_STATE_FILE_BYTES_MAX};
 pub use crate::log_state::state::STATE_FILE;
 pub use crate::log_state::vote::OLDER_COPY;
 pub use crate::node::ensemble::{JOIN_JOURNAL, META_PROPERTIES_BYTES_MAX};
@@ -19,9 +19,6 @@ pub use crate::recover::apply::full_disk::BLOCK_BYTES;
 pub use crate::recover::read::found_dir::{RESTORE_MARKS, RESTORE_STAGE_DIR};
 pub use crate::values::config::SEGMENT_BYTES_MAX;
 pub use crate::values::outcome::control::KRAFT_VERSION_MAX;
-
-/// More than the file [`OWN_STATE_FILE`] can have.
-pub const OWN_STATE_FILE_BYTES_MAX: usize = 2 * crate::log_state::own_state::OWN_STATE_BYTES_MAX;
 
 // Readers.
 pub use crate::files::snapshot::inspect::inspect as inspect_snapshot;

@@ -137,7 +137,7 @@ impl MetadataLog {
     /// Those of [`append_records`](MetadataLog::append_records) and [`Ticket::durable`].
     ///
     /// # Panics
-    /// If it would wait for its own thread, which is that of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor).
+    /// On the thread of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor), and in code that the log calls.
     pub fn append_records_and_wait<R: AsRef<[u8]>>(
         &self,
         epoch: Epoch,
@@ -164,7 +164,7 @@ impl MetadataLog {
     /// Those of [`append_as_leader`](MetadataLog::append_as_leader) and [`Ticket::durable`].
     ///
     /// # Panics
-    /// If it would wait for its own thread, which is that of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor).
+    /// On the thread of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor), and in code that the log calls.
     pub fn append_and_wait(&self, epoch: Epoch, batch: Vec<u8>) -> Result<Appended, AppendError> {
         let leader = self.as_leader(epoch);
         let batch = self.check_leader_batch(batch)?;

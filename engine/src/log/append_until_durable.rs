@@ -41,13 +41,13 @@ impl MetadataLog {
         let (ticket, lane) =
             self.enqueue_and_borrow(permit, |tail| leader.push(tail, &mut batch, |_| Ok(())))?;
 
-        serve(lane).await;
+        commit_on_caller(lane).await;
         ticket.durable().await
     }
 }
 
 /// Commits the append of the client, if it has got the lane. Not for a future that may be dropped.
-pub(super) async fn serve(lane: Option<BorrowedLane<'_>>) {
+pub(super) async fn commit_on_caller(lane: Option<BorrowedLane<'_>>) {
     let Some(mut lane) = lane else { return };
     match AssertUnwindSafe(lane.get().serve_borrower()).catch_unwind().await {
         Ok(has_more) => lane.give_back(has_more),

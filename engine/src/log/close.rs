@@ -72,7 +72,7 @@ impl MetadataLog {
     /// Those of [`close`](MetadataLog::close).
     ///
     /// # Panics
-    /// If it would wait for its own thread, which is that of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor).
+    /// On the thread of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor), and in code that the log calls.
     pub fn close_blocking(self) -> Result<CloseReport, LogError> {
         let rt = Arc::clone(&self.shared().rt);
         block_on(&*rt, self.close())

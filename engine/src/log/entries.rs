@@ -3,7 +3,7 @@
 //! Each entry is a batch of its own, so the log can be truncated, and can start, at each one. Those of a call are one operation in the queue.
 
 use crate::log::append::check_continues;
-use crate::log::append_until_durable::serve;
+use crate::log::append_until_durable::commit_on_caller;
 use crate::log::enqueue::Tail;
 use crate::log::handle::MetadataLog;
 use crate::log::leader_batch::{batch_bytes_if_equal, build_at_end, check_fits_segment};
@@ -28,7 +28,7 @@ impl MetadataLog {
     /// Queues the entries of a Raft library, each with its term as the epoch. The first one gets the offset `first`, which is its index.
     /// An entry can have any bytes, or none. The call waits for space in the queue; nothing is durable before [`Ticket::durable`].
     ///
-    /// Each entry is one batch, so [`truncate_to`](Self::truncate_to) and [`start_at`](Self::start_at) are exact. A crash can keep the first
+    /// Each entry is one batch, so the log can end or start at each one. A crash can keep the first
     /// entries of a call, and lose the others. You decide who may append: this call does not look at a vote.
     ///
     /// A synchronous store is faster with [`write_entries_on_caller`](LogConfig::write_entries_on_caller).
@@ -69,7 +69,7 @@ impl MetadataLog {
         // No drop of this future can interrupt a blocking call.
         block_on(&*shared.rt, async {
             let (ticket, lane) = self.enqueue_and_borrow(permit, push)?;
-            serve(lane).await;
+            commit_on_caller(lane).await;
             Ok(ticket)
         })
     }

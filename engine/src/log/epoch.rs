@@ -75,7 +75,7 @@ impl MetadataLog {
     /// Those of [`become_leader`](MetadataLog::become_leader).
     ///
     /// # Panics
-    /// If it would wait for its own thread, which is that of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor).
+    /// On the thread of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor), and in code that the log calls.
     pub fn become_leader_blocking(
         &self,
         epoch: Epoch,

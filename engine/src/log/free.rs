@@ -21,8 +21,8 @@ use kraftlog_codecs::batch::BatchHeader;
 use kraftlog_io::IoErrorKind;
 
 impl MetadataLog {
-    /// Removes committed records before `offset`, and returns the new log start. On return, the removal is durable. Only if the disk has refused
-    /// to store that start, a restart can bring back records whose segment still exists.
+    /// Removes committed records before `offset`, and returns the new log start. On return, the removal is durable. Exception: if the disk could not
+    /// store the new start, a restart can bring back records whose segment still exists.
     ///
     /// The records of one batch stay or go together. So the log may start below `offset`.
     /// A file is removed when all its records are. The last segment stays, unless it is larger than the free space.
@@ -41,10 +41,10 @@ impl MetadataLog {
     #[doc(alias("compact"))]
     pub async fn free_before(&self, offset: Offset) -> Result<Offset, EngineError> {
         let offset = offset.min(self.ends().committed());
-        self.make_room(|| self.free_up_to(offset)).await
+        self.in_turn_with_spare(|| self.free_up_to(offset)).await
     }
 
-    /// Lets a log of [your own records](crate::LogConfig::for_own_records) start after the snapshot `id`, which you keep elsewhere. Make that
+    /// Moves the start of a log of [your own records](crate::LogConfig::for_own_records) to the end of the snapshot `id`, which you keep elsewhere. Make that
     /// snapshot durable first. Everything before its end then counts as committed. Returns the new log start.
     ///
     /// As Raft demands, the later entries stay if the log has the last entry of the snapshot, with the same epoch. This is then
@@ -58,7 +58,7 @@ impl MetadataLog {
     /// Those of `store_snapshot` and `free_before`.
     ///
     /// # Cancel safety
-    /// As a crash. Call it again.
+    /// A dropped future leaves what a crash leaves. Call it again.
     #[doc(alias("purge", "reset", "apply_snapshot"))]
     pub async fn start_at(&self, id: SnapshotId) -> Result<Offset, EngineError> {
         if !self.shared().config.has_own_records {
@@ -69,7 +69,7 @@ impl MetadataLog {
         }
         check_id(id)?;
 
-        self.make_room(|| async {
+        self.in_turn_with_spare(|| async {
             // The last entry of the snapshot may still be queued.
             self.flush().await?;
             if id.end_offset <= self.start_offset() || self.epoch_at(id.end_offset - 1) == Some(id.epoch) {
@@ -82,8 +82,8 @@ impl MetadataLog {
         .await
     }
 
-    /// Runs a removal when it is its turn.
-    async fn make_room<F: Future<Output = Result<Offset, EngineError>>>(
+    /// Runs a removal after all earlier ones, and again with the space of the spare file if the disk is full.
+    async fn in_turn_with_spare<F: Future<Output = Result<Offset, EngineError>>>(
         &self,
         remove: impl Fn() -> F,
     ) -> Result<Offset, EngineError> {

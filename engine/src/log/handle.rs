@@ -27,6 +27,8 @@ use std::sync::Arc;
 ///
 /// # The usual call of each job
 ///
+/// A library such as openraft or raft-rs has [its own table](#the-store-of-a-raft-library).
+///
 /// | job | records of your own | a consensus of your own |
 /// | --- | --- | --- |
 /// | open | [`open_alone`](Self::open_alone) | [`Node::open_log`](crate::node::Node::open_log) |

@@ -30,8 +30,12 @@ impl MetadataLog {
     ///
     /// # Cancel safety
     /// Dropping the future closes the log again as soon as it is open. The next open in this process waits for that.
-    pub async fn open(dir: MetadataDir, config: LogConfig) -> Result<(MetadataLog, OpenReport), OpenError> {
+    pub async fn open(
+        dir: MetadataDir,
+        mut config: LogConfig,
+    ) -> Result<(MetadataLog, OpenReport), OpenError> {
         config.check()?;
+        config.has_own_records = config.is_alone || (config.has_own_records && !config.check_records);
         let lease = loop {
             if let Some(lease) = dir.inner().claim_log() {
                 break Arc::new(lease);
@@ -41,7 +45,7 @@ impl MetadataLog {
             }
             dir.inner().log_freed().await;
         };
-        let rt = Arc::clone(dir.rt());
+        let (rt, has_own_records) = (Arc::clone(dir.rt()), config.has_own_records);
         let mut opening = Opening(Arc::downgrade(&lease));
         let (answer, opened) = oneshot();
         let lane_dir = dir.path().to_path_buf();
@@ -51,8 +55,12 @@ impl MetadataLog {
             &lane_dir,
             Box::new(move |disk| recover_and_serve(disk, dir, lease, config, answer)),
         )?;
-        let opened = opened.into_answer().await.unwrap_or(Err(OpenError::LaneGone));
+        let mut opened = opened.into_answer().await.unwrap_or(Err(OpenError::LaneGone));
         opening.0 = Weak::new();
+        if let Err(OpenError::LogVanished { is_of_node, .. }) = &mut opened {
+            // A restore takes only Kafka's records.
+            *is_of_node &= !has_own_records;
+        }
         opened.map(|(open, report)| (MetadataLog::new(open, in_use), report))
     }
 
@@ -62,7 +70,7 @@ impl MetadataLog {
     /// Those of [`open`](MetadataLog::open).
     ///
     /// # Panics
-    /// If it would wait for its own thread, which is that of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor).
+    /// On the thread of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor), and in code that the log calls.
     pub fn open_blocking(
         dir: MetadataDir,
         config: LogConfig,

@@ -61,7 +61,7 @@ pub enum Replayed {
     ///
     /// After a restart, the high watermark is the end of the newest snapshot until the quorum tells more. So records that were
     /// acknowledged before the restart follow only after [`update_high_watermark`](MetadataLog::update_high_watermark).
-    /// A log from [`open_alone`](MetadataLog::open_alone) does not need that call.
+    /// A log of [your own records](crate::LogConfig::for_own_records) begins with all that it knew to be committed.
     ///
     /// The state is now that of a snapshot with this id, which
     /// [`create_snapshot`](MetadataLog::create_snapshot) accepts if there are new records since the last one,
@@ -298,7 +298,7 @@ impl Replay {
     /// Those of [`next`](Self::next).
     ///
     /// # Panics
-    /// If it would wait for its own thread, which is that of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor).
+    /// On the thread of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor), and in code that the log calls.
     pub fn next_blocking(&mut self) -> Result<Replayed, LogError> {
         let log = self.log.clone();
         block_on(&*log.shared().rt, self.next())

@@ -61,7 +61,7 @@ impl Ticket {
     /// Those of [`durable`](Ticket::durable).
     ///
     /// # Panics
-    /// If it would wait for its own thread, which is that of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor).
+    /// On the thread of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor), and in code that the log calls.
     pub fn durable_blocking(&self) -> Result<Appended, AppendError> {
         block_on(&*self.answer.rt, self.durable())
     }

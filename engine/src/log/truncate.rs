@@ -9,7 +9,7 @@ use crate::values::position::EpochEnd;
 
 impl MetadataLog {
     /// Removes everything at and above `offset`. If a batch contains it, the complete batch is removed. Returns the new log
-    /// end. If the log ends at or below `offset`, it does not change. A crash during the call can leave the first of the removed batches, but no hole.
+    /// end. If the log ends at or below `offset`, it does not change. A crash during the call can leave any end between the old and the new one, but no hole.
     ///
     /// From the call on, no append is accepted until the answer, and appends that wait fail with
     /// [`AppendError::Truncated`](crate::bare_log::AppendError::Truncated). In a log of [your own records](crate::LogConfig::for_own_records),

@@ -45,7 +45,7 @@ impl BatchSummary {
                     effects.get_or_insert_default().marks.push(mark);
                 }
                 match examine(value) {
-                    // Open leaves records that cannot be decoded to the reader of the log.
+                    // Open leaves records that cannot be decoded to the reader of the log. Kafka's Raft client stops at an empty one.
                     Ok(_) => {}
                     Err(NotKnown::NotARecord(_)) if reading == Reading::AsOpen && !value.is_empty() => {}
                     Err(cause) => return Err(AppendError::BadRecord { index, cause }),

@@ -9,6 +9,8 @@ use kraftlog_codecs::crc::crc32c;
 pub const OWN_STATE_FILE: &str = "kraftlog.own-state";
 /// The most bytes that a program may store.
 pub(crate) const OWN_STATE_BYTES_MAX: usize = 1 << 20;
+/// More than the file can have.
+pub const OWN_STATE_FILE_BYTES_MAX: usize = 2 * OWN_STATE_BYTES_MAX;
 
 const FIRST_LINE: &[u8] = b"kraftlog.own-state 1\n";
 

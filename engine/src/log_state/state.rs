@@ -374,6 +374,13 @@ mod tests {
     }
 
     #[test]
+    fn the_size_of_the_last_group_is_known_only_if_groups_were_announced() {
+        assert_eq!(state().announced_group_bytes(), Some(4096));
+        assert_eq!(State { next_epochs: None, ..state() }.announced_group_bytes(), None);
+        assert_eq!(State { group_bytes_max: 0, ..state() }.announced_group_bytes(), None);
+    }
+
+    #[test]
     fn epochs_that_do_not_ascend_are_refused() {
         for second in ["epoch 1 5", "epoch 2 0"] {
             let text = with_crc(&format!("{FIRST_LINE}\nepoch 1 0\n{second}\n"));

@@ -179,7 +179,7 @@ impl LogConfig {
     /// The options for a log whose records are not Kafka's: that of [`open_alone`](crate::MetadataLog::open_alone), or the
     /// [store of a Raft library](crate::MetadataLog#the-store-of-a-raft-library).
     ///
-    /// A record can have any bytes, or none. There is no retention, so only your calls remove records.
+    /// A record can have any bytes, or none. If you set `check_records` again, the log treats its records as Kafka's. There is no retention, so only your calls remove records.
     /// A segment has 8 MiB, because space becomes free only in whole segments. For a larger batch, raise
     /// [`segment_bytes_max`](Self::segment_bytes_max) together with [`batch_bytes_max`](Self::batch_bytes_max).
     pub fn for_own_records() -> LogConfig {

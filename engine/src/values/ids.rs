@@ -114,7 +114,7 @@ impl SnapshotId {
     }
 }
 
-/// Where a new snapshot ends. An [`Offset`] converts into it, and the log then finds the epoch. So does a [`SnapshotId`], whose epoch the log checks.
+/// Where a new snapshot ends. Pass an [`Offset`], and the log finds the epoch. Or pass a [`SnapshotId`], and the log checks it.
 #[derive(Debug, Clone, Copy)]
 pub struct SnapshotEnd {
     pub(crate) offset: Offset,

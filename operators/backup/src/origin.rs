@@ -107,7 +107,7 @@ impl Origin {
             excerpt.files.insert(0, (OBSERVER_MARKER.into(), ExcerptFile::Bytes(Vec::new())));
         }
 
-        // A restore refuses a vote that it cannot read, but needs none.
+        // With a vote that cannot be read, neither a restore nor an open would take the records.
         for (kind, name) in [(Kind::QuorumStateInvalid, QUORUM_STATE), (Kind::OwnStateLost, OWN_STATE_FILE)] {
             if self.directory.report.findings.iter().any(|finding| finding.kind == kind) {
                 excerpt.files.retain(|(path, _)| !path.ends_with(name));

@@ -1,6 +1,6 @@
 //! The store of a node of raft-rs in kraftlog. An index is an offset, and a term is an epoch.
 //!
-//! The program keeps its snapshot elsewhere. Each call may be made inside a task of any runtime.
+//! The program keeps its snapshot elsewhere. Each call may be made inside a task.
 
 use kraftlog::bare_log::{Isolation, MetadataDir};
 use kraftlog::io::{BackendChoice, rt::block_on};
@@ -161,6 +161,7 @@ impl Storage for Store {
     }
 }
 
+/// No entry has the index 0.
 fn index(offset: Offset) -> u64 {
     offset.0.unsigned_abs().max(1)
 }

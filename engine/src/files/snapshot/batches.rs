@@ -129,7 +129,7 @@ impl<'a> Batches<'a> {
                 Ok(Step::More) => {}
                 Err(fault) => return Ok(Err(fault)),
             }
-            if let Some(header) = self.scan.open_header()
+            if let Some(header) = self.scan.unfinished_header()
                 && self.checked.replace(position) != Some(position)
                 && let Err(fault) = check_if_large(self.file, position, &header).await?
             {
@@ -139,7 +139,7 @@ impl<'a> Batches<'a> {
             let left = usize::try_from(self.len - self.read).unwrap_or(usize::MAX);
             let missing = self.scan.missing(self.buf.len());
             // What is read after the end of a large batch must be copied to the memory of the next one.
-            let is_large = self.scan.open_header().is_some_and(|header| header.size() >= READ_BYTES);
+            let is_large = self.scan.unfinished_header().is_some_and(|header| header.size() >= READ_BYTES);
             let piece = READ_BYTES.min(left).min(if is_large { missing + FRONT_BYTES } else { usize::MAX });
             // Reserve space for the complete batch and this piece at once. The scan has compared the size of the batch with
             // the length of the file.

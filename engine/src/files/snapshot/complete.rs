@@ -261,7 +261,7 @@ impl BatchScan {
     }
 
     /// The header of the batch that is not complete yet.
-    pub(crate) fn open_header(&self) -> Option<BatchHeader> {
+    pub(crate) fn unfinished_header(&self) -> Option<BatchHeader> {
         self.open.as_ref().map(|open| open.header)
     }
 

@@ -11,7 +11,7 @@
 //! | choice | way | when | faster for |
 //! | --- | --- | --- | --- |
 //! | who commits | the lane's thread | by default | |
-//! | | the caller | it blocks, and the lane sleeps | one thread |
+//! | | the caller | it blocks, as with `write_entries_on_caller`, and the lane sleeps | one thread |
 //! | | a task, and its helper or ring | with a `LocalExecutor` | 64 tasks, in CPU time |
 //! | wait before (`gather.rs`) | none | waits have not paid | |
 //! | | yield until the clients are back | they came back lately | 1 or 8 tasks |

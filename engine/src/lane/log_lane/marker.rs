@@ -1,4 +1,4 @@
-//! Writes and removes the marker of a log that no other node has. `recover/decide/vanished_log.rs` has its meaning.
+//! Writes and removes the marker of a log that must not vanish. `recover/decide/vanished_log.rs` has its meaning.
 //!
 //! The lane updates it at open, before it acknowledges a change of the voters, and at close. A voter that has got others must lose its
 //! marker, because it can fetch a lost log from them.

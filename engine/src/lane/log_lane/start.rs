@@ -63,7 +63,6 @@ pub(crate) async fn start(
     let Recovery { found, scan_result, mut report, applied, own_id } =
         recover(&**disk, dir, &part_dir, &config).await?;
     config.node_id = own_id.known();
-    config.has_own_records = config.is_alone || (config.has_own_records && !config.check_records);
     if config.has_own_records && found.quorum.is_none() {
         // Such a log has no vote of Kafka's form that it could miss.
         (report.quorum_state_missing, report.outdated_vote) = (false, None);

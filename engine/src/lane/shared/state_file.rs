@@ -17,7 +17,7 @@ const DELAY: Duration = Duration::from_secs(1);
 const PART_OF_TIME: u32 = 20;
 /// The limit of the delay on a slow disk, and the pause after a failure.
 const DELAY_MAX: Duration = Duration::from_secs(30);
-/// After a crash, open reads the later bytes, and writes them again.
+/// After a crash, open reads the later bytes.
 const BYTES_SINCE_MAX: u64 = 64 << 20;
 /// A log that writes this much between two replacements would spend a twentieth of its time on one for each segment.
 const FAST_BYTES_SINCE: u64 = 4 << 20;

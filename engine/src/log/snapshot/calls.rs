@@ -48,7 +48,7 @@ impl MetadataLog {
         end: impl Into<SnapshotEnd>,
     ) -> Result<SnapshotWriter, SnapshotError> {
         let SnapshotEnd { offset: end_offset, epoch } = end.into();
-        // An offset without an epoch is outside of the log, and the plan says on which side.
+        // If the log has no epoch there, any will do: `plan_snapshot` refuses the offset.
         let found = || self.epoch_at(end_offset.max(Offset::ZERO) - 1).unwrap_or_else(|| self.last_epoch());
         let id = SnapshotId { end_offset, epoch: epoch.unwrap_or_else(found) };
         self.create_planned(id, self.plan_snapshot(id)).await
@@ -115,7 +115,7 @@ impl MetadataLog {
     /// Those of [`create_snapshot`](MetadataLog::create_snapshot).
     ///
     /// # Panics
-    /// If it would wait for its own thread, which is that of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor).
+    /// On the thread of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor), and in code that the log calls.
     pub fn create_snapshot_blocking(
         &self,
         end: impl Into<SnapshotEnd>,

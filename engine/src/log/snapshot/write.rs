@@ -182,7 +182,7 @@ impl SnapshotWriter {
     /// Those of [`append`](Self::append).
     ///
     /// # Panics
-    /// If it would wait for its own thread, which is that of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor).
+    /// On the thread of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor), and in code that the log calls.
     pub fn append_blocking<R: AsRef<[u8]>>(&mut self, records: &[R]) -> Result<(), SnapshotError> {
         let rt = Arc::clone(&self.log.shared().rt);
         block_on(&*rt, self.append(records))
@@ -264,7 +264,7 @@ impl SnapshotWriter {
     /// Those of [`freeze`](Self::freeze).
     ///
     /// # Panics
-    /// If it would wait for its own thread, which is that of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor).
+    /// On the thread of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor), and in code that the log calls.
     pub fn freeze_blocking(self) -> Result<Frozen, SnapshotError> {
         let rt = Arc::clone(&self.log.shared().rt);
         block_on(&*rt, self.freeze())

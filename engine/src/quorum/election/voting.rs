@@ -107,8 +107,11 @@ impl Member {
         self.check_cluster(&request.cluster)?;
 
         // The epoch of a vote has had no leader yet, and so no records.
-        let has_own_records = !request.is_pre_vote && request.position.epoch == request.epoch;
-        if request.candidate.id.0 < 0 || has_own_records || !request.position.is_possible_in(request.epoch) {
+        let has_records_of_its_epoch = !request.is_pre_vote && request.position.epoch == request.epoch;
+        if request.candidate.id.0 < 0
+            || has_records_of_its_epoch
+            || !request.position.is_possible_in(request.epoch)
+        {
             return Err(Refusal::InvalidRequest);
         }
         if request.epoch < election.epoch {

@@ -1,6 +1,6 @@
-//! Whether a directory without a log is new, or has lost a log that no other node can send again.
+//! Whether a directory without a log is new, or has lost a log without which it must not begin again.
 //!
-//! The files of a log cannot show that all of them are gone. So an only voter, and a log that is alone, keep a *marker* outside of
+//! The files of a log cannot show that all of them are gone. So an only voter, and a log of own records, keep a *marker* outside of
 //! their folder, beside `meta.properties`. `lane/log_lane/marker.rs` writes it after the first segment is durable.
 //!
 //! The marker has the cluster id and the directory id, and counts only while `meta.properties` has the same ones. So a format by Kafka,

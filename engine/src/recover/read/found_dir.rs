@@ -1,7 +1,7 @@
 //! The files in the partition directory: one listing, and the content of the small files. Nothing is written.
 
 use crate::log_state::catalog::Catalog;
-use crate::log_state::own_state::{self, OWN_STATE_FILE};
+use crate::log_state::own_state::{self, OWN_STATE_FILE, OWN_STATE_FILE_BYTES_MAX};
 use crate::log_state::state::{STATE_BYTES_MAX, STATE_FILE, State};
 use crate::log_state::vote::{Forgotten, NEW_VOTER_FILE, OwnId};
 use crate::recover::read::kafka_signs;
@@ -296,7 +296,7 @@ async fn read_own_state(
     }
 
     let path = part_dir.join(OWN_STATE_FILE);
-    let file = small_file(disk, &path, SMALL_BYTES_MAX).await?;
+    let file = small_file(disk, &path, OWN_STATE_FILE_BYTES_MAX).await?;
     let state = file.as_deref().and_then(own_state::decode);
     let state = state.ok_or(OpenError::OwnStateLost { path, exists: file.is_some() })?;
     found.own_state = Some(Bytes::copy_from_slice(state));

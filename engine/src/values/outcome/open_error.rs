@@ -398,8 +398,9 @@ pub enum OpenError {
     },
     /// The log of an only voter, or one of [your own records](crate::LogConfig::for_own_records), is gone with all its files.
     #[error(
-        "the log in {} is gone: {} shows that there was one, and no other voter has its records; nothing was changed; {}",
-        path.display(), marker.display(), if *is_of_node { VANISHED_OF_NODE } else { VANISHED_ALONE }
+        "the log in {} is gone: {} shows that there was one{}; nothing was changed; {}",
+        path.display(), marker.display(), if *is_of_node { ", and no other voter has its records" } else { "" },
+        if *is_of_node { VANISHED_OF_NODE } else { VANISHED_ALONE }
     )]
     #[non_exhaustive]
     LogVanished {
@@ -407,7 +408,7 @@ pub enum OpenError {
         path: PathBuf,
         /// The file beside that folder which shows the loss.
         marker: PathBuf,
-        /// The directory has a `meta.properties`.
+        /// The directory has a `meta.properties`, and the records are Kafka's.
         is_of_node: bool,
     },
 }
@@ -417,8 +418,8 @@ pub const VANISHED_OF_NODE: &str = "bring the folder back, or restore the node f
     To begin an empty cluster on purpose, move the log directories away, and format the node again. \
     If Kafka has added other voters since, remove kraftlog.has-log, and the node fetches their log";
 /// What to do after [`OpenError::LogVanished`] in any other directory.
-pub const VANISHED_ALONE: &str =
-    "bring the folder back, or put a backup there. To begin an empty log on purpose, remove kraftlog.has-log";
+pub const VANISHED_ALONE: &str = "bring the folder back. Under a Raft library, it had the vote: without it, remove the node from its quorum, and add one \
+    with a new directory. Without a quorum, put a backup there. To begin an empty log on purpose, remove kraftlog.has-log";
 
 fn crcs(stored: Option<u32>, computed: Option<u32>) -> String {
     match (stored, computed) {

@@ -3,11 +3,17 @@
 use crate::support::sim_node::{machine, try_open};
 use crate::support::{NO_OP, Place, wait};
 use kraftlog::bare_log::{AppendError, Isolation, MetadataDir, OpenError};
+use kraftlog::codecs::batch::{BatchBuilder, BatchOptions};
+use kraftlog::format::{FormatRequest, format_blocking};
 use kraftlog::io::{BackendChoice, rt::block_on};
 use kraftlog::snapshot::{SnapshotError, SnapshotReader};
-use kraftlog::{EngineError, Epoch, ErrorKind, LogConfig, MetadataLog, Offset, SnapshotId};
+use kraftlog::{
+    EngineError, Epoch, ErrorKind, LogConfig, Member, MetadataLog, NodeConfig, NodeId, Offset, SnapshotId,
+};
 use kraftlog_io::sim::{Latency, Machine};
 use std::path::Path;
+
+const CLUSTER_ID: &str = "Jk01gj4RQRegVl2GLqYuTg";
 
 fn open(place: &Place) -> MetadataLog {
     let (log, report) = place.open_with(LogConfig::for_own_records());
@@ -56,8 +62,17 @@ on_every_backend! {
     }
 
     fn a_log_of_kafkas_records_takes_no_empty_entry_and_begins_at_zero(place: &Place) {
-        let (log, _) = place.open();
+        let mut config = LogConfig::for_own_records();
+        config.check_records = true;
+        let (log, _) = place.open_with(config);
         assert!(wait(log.append_entries(Offset(0), [(Epoch(1), "")])).is_err());
+
+        let mut empty = Vec::new();
+        let mut builder = BatchBuilder::new(&mut empty, BatchOptions::data(0, 1, 0));
+        builder.append(None, b"").unwrap();
+        builder.finish();
+        assert!(matches!(log.append_as_follower(Epoch(1), empty), Err(AppendError::BadRecord { .. })));
+
         assert!(wait(log.append_entries(Offset(1), [(Epoch(1), NO_OP)])).is_err());
         wait(wait(log.append_entries(Offset(0), [(Epoch(1), NO_OP)])).unwrap().durable()).unwrap();
     }
@@ -149,6 +164,10 @@ fn a_snapshot_takes_a_record_above_8_mib() {
 fn open_refuses_a_directory_that_has_lost_the_vote_or_the_whole_log() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("__cluster_metadata-0/kraftlog.own-state");
+    let dir = block_on(MetadataDir::open(folder.path(), BackendChoice::Auto)).unwrap();
+    block_on(dir.write_identity(CLUSTER_ID, NodeId(1))).unwrap();
+    drop(dir);
+
     let log = try_open_real(folder.path()).unwrap();
     assert!(block_on(log.store_own_state(&vec![1; (1 << 20) + 1])).is_err());
     block_on(log.store_own_state(b"vote")).unwrap();
@@ -166,7 +185,9 @@ fn open_refuses_a_directory_that_has_lost_the_vote_or_the_whole_log() {
     log.close_blocking().unwrap();
 
     std::fs::remove_dir_all(file.parent().unwrap()).unwrap();
-    assert!(matches!(try_open_real(folder.path()), Err(OpenError::LogVanished { .. })));
+    let vanished = try_open_real(folder.path()).unwrap_err();
+    assert!(matches!(vanished, OpenError::LogVanished { .. }), "{vanished}");
+    assert!(vanished.to_string().contains("it had the vote"), "{vanished}");
 }
 
 #[tokio::test]
@@ -196,7 +217,7 @@ fn a_synchronous_store_writes_its_entries_itself_while_the_log_is_idle() {
         ticket.durable_blocking().unwrap();
         is_settled
     };
-    assert!((0..200).filter(was_durable).count() > 0);
+    assert!((0..200).filter(was_durable).count() > 20);
     log.close_blocking().unwrap();
     assert_eq!(content(&try_open_real(folder.path()).unwrap()), (0, vec![1; 200]));
 }
@@ -217,4 +238,35 @@ fn after_a_kill_only_the_last_group_is_written_again() {
     let restarted = Machine::with_disk(killed.disk().crash(1), Latency::None, 1);
     let (_log, report) = restarted.block_on(try_open(&restarted, LogConfig::for_own_records())).unwrap();
     assert_eq!((report.end, report.rewritten_bytes), (log.end_offset(), 1024));
+}
+
+#[test]
+fn a_log_that_is_alone_takes_entries_only_at_its_end_and_in_its_epoch() {
+    let folder = tempfile::tempdir().unwrap();
+    let (log, _) = block_on(MetadataLog::open_alone(folder.path(), LogConfig::for_own_records())).unwrap();
+
+    let refusal = |first, epochs| block_on(append(&log, first, epochs)).unwrap_err();
+    assert!(matches!(refusal(5, &[1]).downcast_ref(), Some(AppendError::Gap { .. })));
+    assert!(matches!(refusal(0, &[1, 2]).downcast_ref(), Some(AppendError::Alone)));
+    block_on(append(&log, 0, &[1, 1])).unwrap();
+}
+
+#[test]
+fn the_log_of_a_member_never_gets_an_empty_snapshot() {
+    let folder = tempfile::tempdir().unwrap();
+    let config = NodeConfig::builder(NodeId(1), folder.path()).voter(NodeId(1), "localhost", 9093);
+    let config = config.build().unwrap();
+    format_blocking(&FormatRequest::new(config.clone(), CLUSTER_ID)).unwrap();
+
+    block_on(async {
+        let builder = Member::builder(config).log_options(|options| {
+            let (node_id, voters) = (options.node_id, options.static_voters.take());
+            *options = LogConfig::for_own_records();
+            (options.node_id, options.static_voters) = (node_id, voters);
+        });
+        let node = builder.start().await.unwrap();
+        node.lead_alone().await.unwrap().activate().await.unwrap();
+        assert_eq!(node.log().free_before(node.log().end_offset()).await.unwrap(), Offset::ZERO);
+        node.close().await.unwrap();
+    });
 }

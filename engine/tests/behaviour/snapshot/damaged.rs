@@ -180,6 +180,13 @@ fn a_wrong_length_is_found_before_a_reader_takes_memory_for_it() {
     let too_large = SnapshotFault::BatchTooLarge { position: 0, size: size as u64 };
     assert_eq!(place.read(&with_length_at(0)), Err(too_large));
     assert!(matches!(place.read(&with_length_at(83)), Err(SnapshotFault::BadCrc { position: 83, .. })));
+
+    let path = place.write(&with_length_at(83));
+    let allocated = allocation_counter::measure(|| {
+        assert!(block_on(read_batches(&*PortableDisk::new(), &path, |_, _| ())).is_err());
+        assert!(count_records(&path, 1).is_err());
+    });
+    assert!(allocated.bytes_max < 4 << 20, "{} bytes", allocated.bytes_max);
 }
 
 /// `verify` accepted this file, and open refused it.

@@ -1,4 +1,4 @@
-//! Recognizes the log of another program than Kafka: no KRaft node is expected, and none has left traces.
+//! Recognizes the log of a program other than Kafka: no KRaft node is expected, and none has left traces.
 //!
 //! The rules of an open judge its bytes. What an open does not ask for is a note.
 

@@ -113,7 +113,7 @@ impl Records {
         self.newer_quorum.clone()
     }
 
-    /// True if they are those of another program than Kafka. `is_of_node` says that the directory has an identity or a vote.
+    /// True if they are those of a program other than Kafka. `is_of_node` says that the directory has an identity or a vote.
     pub(super) fn are_of_other_program(&self, is_of_node: bool) -> bool {
         let is_of_cluster = self.has_metadata_version || self.old_registration.is_some();
         !is_of_cluster && self.tally.shows_other_records(is_of_node)
