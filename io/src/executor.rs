@@ -42,7 +42,7 @@ impl Wake for Parker {
 }
 
 /// Runs a future to its end on the calling thread. For a future of kraftlog, that also works inside a task, because a log has threads of its own. The other
-/// tasks of this thread wait meanwhile.
+/// tasks of this thread wait meanwhile. So do not block behind one of them: it may be first in line for space in a full queue, or for the image of a leader.
 ///
 /// # Panics
 /// If the future is not ready, and could wait for this thread: on that of a [`LocalExecutor`](crate::LocalExecutor), and in code

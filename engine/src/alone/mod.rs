@@ -60,7 +60,9 @@ impl MetadataLog {
             // The lock file does not exist, so no log is open here.
             Err(OpenError::Lock(LockError::Io(cause))) if cause.kind() == IoErrorKind::NoSpace => {
                 free_spare(&*rt, path).await?;
-                return open_with_spare(MetadataDir::open(path, BackendChoice::Auto).await?, config).await;
+                let opened = open_locked(MetadataDir::open(path, BackendChoice::Auto).await?, config).await?;
+                opened.0.refill_spare().await;
+                return Ok(opened);
             }
             dir => dir?,
         };
@@ -106,30 +108,6 @@ async fn free_spare(rt: &dyn Rt, path: &Path) -> Result<(), OpenError> {
 }
 
 pub(crate) async fn open_locked(
-    dir: MetadataDir,
-    config: LogConfig,
-) -> Result<(MetadataLog, OpenReport), EngineError> {
-    match open_and_lead(dir.clone(), config.clone()).await {
-        // A crash may have left a segment without its index files.
-        Err(error) if matches!(error.downcast_ref(), Some(OpenError::NoSpace { .. })) => {
-            free_spare(&**dir.rt(), dir.path()).await?;
-            open_with_spare(dir, config).await
-        }
-        opened => opened,
-    }
-}
-
-/// To be called after [`free_spare`].
-async fn open_with_spare(
-    dir: MetadataDir,
-    config: LogConfig,
-) -> Result<(MetadataLog, OpenReport), EngineError> {
-    let (log, report) = open_and_lead(dir, config).await?;
-    log.refill_spare().await;
-    Ok((log, report))
-}
-
-async fn open_and_lead(
     dir: MetadataDir,
     config: LogConfig,
 ) -> Result<(MetadataLog, OpenReport), EngineError> {

@@ -107,7 +107,7 @@ impl LogFiles {
 
     /// True if a program has stored a state of its own here, also if that is damaged or lost.
     pub fn has_own_state(&self) -> bool {
-        self.found.state.as_ref().is_some_and(|state| state.has_own_state)
+        self.found.state.as_ref().is_some_and(|state| state.own_state > 0)
             || self.found.entries.iter().any(|entry| entry.name == OWN_STATE_FILE)
     }
 

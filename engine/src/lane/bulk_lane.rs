@@ -233,7 +233,9 @@ impl BulkLane {
     ) -> Result<StoredSnapshot, SnapshotError> {
         // What the log cannot read must not replace it.
         let check_records = self.shared.config.check_records;
-        let stored = match self.prepare(writer, check_records).await {
+        let prepared = self.prepare(writer, check_records).await;
+        let stored = match prepared.and_then(|prepared| self.check_keeps_state(&prepared).map(|()| prepared))
+        {
             Ok(prepared) => install_received(&*self.disk, &self.shared, prepared, leader, hold).await,
             Err(error) => Err(error),
         };

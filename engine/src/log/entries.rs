@@ -33,7 +33,7 @@ impl MetadataLog {
     ///
     /// A synchronous store is faster with [`write_entries_on_caller`](LogConfig::write_entries_on_caller).
     ///
-    /// A new log of [your own records](LogConfig::for_own_records) may begin above offset 0. It then [starts](Self::start_at) there, after epoch 0.
+    /// A log of [your own records](LogConfig::for_own_records) that ends at 0 may begin above that offset. It then [starts](Self::start_at) there, after epoch 0.
     ///
     /// # Errors
     /// An [`AppendError`], and nothing is queued: `Gap` or `Overlap` if `first` is not the end of all that is queued, so truncate before you
@@ -54,7 +54,10 @@ impl MetadataLog {
         let (entries, permit) = shared.budget.build_and_take(build).await?;
 
         let may_begin_anywhere = shared.config.has_own_records && !shared.config.is_alone;
-        if may_begin_anywhere && shared.log_queue.with(|order, _| order.next == Offset::ZERO) {
+        // After a failure, the entries before `first` are missing.
+        let is_new =
+            || shared.log_queue.with(|order, _| order.next == Offset::ZERO && order.failure.is_none());
+        if may_begin_anywhere && first > Offset::ZERO && is_new() {
             Box::pin(self.start_at(SnapshotId { end_offset: first, epoch: Epoch::ZERO })).await?;
         }
 

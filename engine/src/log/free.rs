@@ -4,14 +4,13 @@
 //! snapshot takes their place. It is published first, and then what is before it is removed. A crash between these two steps leaves the old
 //! records in the log. Ahead of the log, the empty snapshot is stored like one from a leader (`lane/log_lane/replace.rs`).
 //!
-//! A step that finds the disk full is repeated with the space of the spare file (`lane/log_lane/spare.rs`).
+//! Each call runs on a lane of its own, and they take turns. A step that finds the disk full is repeated with the space of the spare file (`lane/log_lane/spare.rs`).
 
 use crate::files::snapshot::encode::{Head, SnapshotEncoder};
 use crate::lane::shared::ops::{Lend, LogOp};
-use crate::lane::shared::received::is_ahead;
 use crate::log::handle::MetadataLog;
 use crate::log::loan::Loan;
-use crate::log::snapshot::receive::check_id;
+use crate::sync::oneshot::oneshot;
 use crate::values::engine_error::EngineError;
 use crate::values::ids::{Offset, SnapshotId};
 use crate::values::outcome::log_error::LogError;
@@ -19,6 +18,14 @@ use crate::values::outcome::read::Isolation;
 use crate::values::snapshot::error::SnapshotError;
 use kraftlog_codecs::batch::BatchHeader;
 use kraftlog_io::IoErrorKind;
+
+/// What a call asks for.
+#[derive(Clone, Copy)]
+enum Removal {
+    Before(Offset),
+    /// All that this snapshot of the program has.
+    UpTo(SnapshotId),
+}
 
 impl MetadataLog {
     /// Removes committed records before `offset`, and returns the new log start. On return, the removal is durable. Exception: if the disk could not
@@ -37,11 +44,11 @@ impl MetadataLog {
     /// Those of [`read`](Self::read), [`create_snapshot`](Self::create_snapshot), and [`delete_before`](Self::delete_before).
     ///
     /// # Cancel safety
-    /// The records may be removed anyway. If not, a replay without an offset may already skip them.
+    /// The removal continues.
     #[doc(alias("compact"))]
     pub async fn free_before(&self, offset: Offset) -> Result<Offset, EngineError> {
         let offset = offset.min(self.ends().committed());
-        self.in_turn_with_spare(|| self.free_up_to(offset)).await
+        self.remove_on_lane(Removal::Before(offset)).await
     }
 
     /// Moves the start of a log of [your own records](crate::LogConfig::for_own_records) to the end of the snapshot `id`, which you keep elsewhere. Make that
@@ -58,57 +65,57 @@ impl MetadataLog {
     /// Those of `store_snapshot` and `free_before`.
     ///
     /// # Cancel safety
-    /// A dropped future leaves what a crash leaves. Call it again.
+    /// The call continues, and the next one waits for it. Append only after one has returned.
     #[doc(alias("purge", "reset", "apply_snapshot"))]
     pub async fn start_at(&self, id: SnapshotId) -> Result<Offset, EngineError> {
         if !self.shared().config.has_own_records {
             return Err(LogError::NotOwnRecords.into());
         }
-        if id.end_offset <= self.start_offset() {
-            return Ok(self.start_offset());
-        }
-        check_id(id)?;
-
-        self.in_turn_with_spare(|| async {
-            // The last entry of the snapshot may still be queued.
-            self.flush().await?;
-            if id.end_offset <= self.start_offset() || self.epoch_at(id.end_offset - 1) == Some(id.epoch) {
-                self.update_high_watermark(id.end_offset);
-                self.free_up_to(id.end_offset).await
-            } else {
-                self.begin_again(id).await
-            }
-        })
-        .await
+        self.remove_on_lane(Removal::UpTo(id)).await
     }
 
-    /// Runs a removal after all earlier ones, and again with the space of the spare file if the disk is full.
-    async fn in_turn_with_spare<F: Future<Output = Result<Offset, EngineError>>>(
-        &self,
-        remove: impl Fn() -> F,
-    ) -> Result<Offset, EngineError> {
+    /// A removal has many steps, and later ones wait for it. So it must not depend on a task of the caller, which can be dropped or blocked.
+    async fn remove_on_lane(&self, removal: Removal) -> Result<Offset, EngineError> {
+        self.shared().check_open().map_err(LogError::from)?;
+        let (log, (answer, removed)) = (self.for_lane(), oneshot());
+        let lane = async move |_, _| answer.send(log.remove_in_turn(removal).await);
+        self.shared().spawn_lane("kraftlog-free", lane).map_err(LogError::NotCleaned)?;
+        self.shared().answer(removed).await.map_err(LogError::from)?
+    }
+
+    async fn remove_in_turn(&self, removal: Removal) -> Result<Offset, EngineError> {
         let _turn = self.shared().snapshots.freeing.lock().await;
 
-        let mut freed = remove().await;
+        let mut freed = self.remove(removal).await;
         if freed.as_ref().is_err_and(lacks_space_for_snapshot) {
             let _loan = Loan::begin(self, Lend::Always).await;
-            freed = remove().await;
+            freed = self.remove(removal).await;
         }
 
         self.refill_spare().await;
         freed
     }
 
+    async fn remove(&self, removal: Removal) -> Result<Offset, EngineError> {
+        let id = match removal {
+            Removal::Before(offset) => return self.free_up_to(offset).await,
+            Removal::UpTo(id) if id.end_offset <= self.start_offset() => return Ok(self.start_offset()),
+            Removal::UpTo(id) => id,
+        };
+
+        // The last entry of the snapshot may still be queued.
+        self.flush().await?;
+        if self.epoch_at(id.end_offset - 1) != Some(id.epoch) {
+            return self.begin_again(id).await;
+        }
+        self.update_high_watermark(id.end_offset);
+        self.free_up_to(id.end_offset).await
+    }
+
     /// Replaces the log, which does not have the last entry of the snapshot.
     async fn begin_again(&self, id: SnapshotId) -> Result<Offset, EngineError> {
         if let Some(state) = self.shared().own_snapshot() {
             return Err(SnapshotError::WouldLoseState { id, state }.into());
-        }
-        // A snapshot replaces only a log without a newer epoch. Such entries are from a leader whose log has lost against that of the snapshot.
-        let kept = self.end_offset_for_epoch(id.epoch);
-        let is_accepted = id.end_offset > self.committed_end() && is_ahead(id, kept.epoch, kept.end_offset);
-        if is_accepted && self.last_epoch() > id.epoch {
-            self.truncate_to(kept.end_offset.max(self.start_offset())).await?;
         }
 
         let (now, mut file) = (self.now_ms(), Vec::new());

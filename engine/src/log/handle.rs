@@ -1,13 +1,14 @@
 //! The handle of an open log: its offsets, epochs, and voters. The operations are in the other files of `log/`.
 
 use crate::files::dir::DirInUse;
+use crate::lane::shared::ops::LogOp;
 use crate::lane::shared::state::Shared;
 use crate::log_state::catalog::checkpoint_path;
 use crate::log_state::log::{Ends, LogState};
 use crate::log_state::watch::Watch;
 use crate::metrics::Metrics;
-use crate::sync::OnceLock;
 use crate::sync::oneshot::Receiver;
+use crate::sync::{OnceLock, Ordering};
 use crate::values::error::QueueClosed;
 use crate::values::ids::{Epoch, Offset, SnapshotId, VoterSet};
 use crate::values::outcome::close::CloseReport;
@@ -311,12 +312,23 @@ impl MetadataLog {
     /// What is committed is never truncated, also not after a restart. So use the leader's value only if its log is equal up to
     /// the end of this one. [`apply_fetch`](MetadataLog::apply_fetch) takes care of it.
     pub fn update_high_watermark(&self, offset: Offset) -> Offset {
-        self.shared().log_state.change(|state| {
+        let shared = self.shared();
+        let (before, after) = shared.log_state.change(|state| {
             // No other node has the records of a log that is alone.
-            let end = if state.is_alone { state.ends().durable_end } else { state.ends().end };
+            let ends = state.ends();
+            let end = if state.is_alone { ends.durable_end } else { ends.end };
             state.quorum_committed(offset.min(end), end);
-            state.ends().high_watermark
-        })
+            (ends.high_watermark, state.ends().high_watermark)
+        });
+
+        if after > before
+            && shared.config.has_own_records
+            && shared.is_commit_recorded.swap(false, Ordering::SeqCst)
+        {
+            // A closed log records nothing more.
+            let _ = shared.log_queue.push(LogOp::NoteCommit);
+        }
+        after
     }
 
     /// Waits until everything below `offset` is committed. That may be records of a newer leader, which have replaced those of the

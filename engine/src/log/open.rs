@@ -3,12 +3,13 @@
 use crate::files::dir::{LogLease, MetadataDir};
 use crate::lane::cleaning_lane::start_cleaning_if_needed;
 use crate::lane::log_lane::run::EndOfLog;
-use crate::lane::log_lane::start::start;
+use crate::lane::log_lane::start::start_with_spare;
 use crate::lane::shared::lifetime::guarded;
 use crate::log::handle::{KeepsOpen, MetadataLog};
 use crate::sync::blocking::block_on;
 use crate::sync::oneshot::{Sender, oneshot};
 use crate::values::config::LogConfig;
+use crate::values::ids::Offset;
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::OpenReport;
 use kraftlog_io::Disk;
@@ -61,7 +62,17 @@ impl MetadataLog {
             // A restore takes only Kafka's records.
             *is_of_node &= !has_own_records;
         }
-        opened.map(|(open, report)| (MetadataLog::new(open, in_use), report))
+        let (log, report) = opened.map(|(open, report)| (MetadataLog::new(open, in_use), report))?;
+
+        // A removal could not store its start, and has removed the snapshot at the old one. A Raft needs the epoch before the start.
+        if has_own_records
+            && log.start_offset() > Offset::ZERO
+            && let Some(id) = log.earliest_snapshot().filter(|id| id.end_offset > log.start_offset())
+            && !log.shared().config.is_alone
+        {
+            let _ = log.delete_before(id).await;
+        }
+        Ok((log, report))
     }
 
     /// As [`open`](MetadataLog::open), blocking this thread.
@@ -101,7 +112,7 @@ fn recover_and_serve(
     answer: Sender<Result<(KeepsOpen, OpenReport), OpenError>>,
 ) -> LocalFuture<'static, ()> {
     Box::pin(async move {
-        let opened = start(&disk, &dir, &lease, config).await;
+        let opened = start_with_spare(&disk, &dir, &lease, config).await;
         // From now on the lanes hold the lock, through the lease.
         drop(dir);
         match opened {

@@ -10,13 +10,13 @@ use bytes::Bytes;
 impl MetadataLog {
     /// The last bytes that [`store_own_state`](Self::store_own_state) has made durable, also before a restart. They come from memory.
     pub fn own_state(&self) -> Option<Bytes> {
-        self.shared().own_state.lock().clone()
+        self.shared().own_state.lock().as_ref().map(|state| state.bytes.clone())
     }
 
     /// Replaces a small state of yours, such as the term and the vote of your Raft. It can have up to 1 MiB, and the log does not
-    /// interpret it. On return, it is durable, and earlier appends are done. A crash leaves the old state or the new one.
+    /// interpret it. On return, it is durable, and earlier appends are done. The high watermark is stored before it. A crash leaves the old state or the new one.
     ///
-    /// It takes two syncs. So leave out what changes with each append, and give the commit index to
+    /// It takes two to four syncs. So leave out what changes with each append, and give the commit index to
     /// [`update_high_watermark`](Self::update_high_watermark).
     ///
     /// # Errors

@@ -100,8 +100,8 @@ pub(crate) struct State {
     pub(crate) is_segment_changed: bool,
     /// In a log of own records: the last snapshot to which its program has given records. Its file may be lost.
     pub(crate) own_snapshot: Option<SnapshotId>,
-    /// The program has stored a [state of its own](crate::log_state::own_state).
-    pub(crate) has_own_state: bool,
+    /// The number of the last [state of the program](crate::log_state::own_state); 0 if it has stored none.
+    pub(crate) own_state: u64,
 }
 
 impl State {
@@ -127,7 +127,7 @@ impl State {
             is_shortened: None,
             is_segment_changed: false,
             own_snapshot: None,
-            has_own_state: false,
+            own_state: 0,
         }
     }
 
@@ -176,8 +176,8 @@ impl State {
         if let Some(id) = &self.own_snapshot {
             let _ = writeln!(text, "own-snapshot {} {}", id.end_offset, id.epoch);
         }
-        if self.has_own_state {
-            let _ = writeln!(text, "own-state true");
+        if self.own_state > 0 {
+            let _ = writeln!(text, "own-state {}", self.own_state);
         }
         if self.is_segment_changed {
             let _ = writeln!(text, "segment-changed true");
@@ -254,7 +254,7 @@ impl State {
             "own-snapshot" => {
                 self.own_snapshot = Some(SnapshotId { end_offset: offset(word()?)?, epoch: epoch(word()?)? });
             }
-            "own-state" => self.has_own_state = word()?.parse().ok()?,
+            "own-state" => self.own_state = word()?.parse().ok()?,
             "segment-changed" => self.is_segment_changed = word()?.parse().ok()?,
             // A newer build that keeps the first line adds only lines that an older one may ignore.
             _ => {}
@@ -332,7 +332,7 @@ mod tests {
             is_shortened: Some(true),
             is_segment_changed: true,
             own_snapshot: Some(SnapshotId::new(50, 1)),
-            has_own_state: true,
+            own_state: 3,
         }
     }
 

@@ -102,7 +102,7 @@ impl Store {
                 }
                 entries.push(Entry::parse_from_bytes(entry)?);
             }
-            next = fetched.next;
+            next = Some(fetched.next).filter(|after| *after > next).ok_or("the log is fenced")?;
         }
         Ok(entries)
     }

@@ -1,6 +1,6 @@
 //! The batches of a snapshot file, read and checked one after the other.
 //!
-//! The file is read in pieces of 256 KiB. The CRC of each piece is computed while the CPU cache has it.
+//! The file is usually read in pieces of 256 KiB. The CRC of each piece is computed while the CPU cache has it.
 //!
 //! Several batches can be in memory: the one that is read, those that wait for the caller, and those that the caller keeps. The memory
 //! of a large batch is used again after the caller has dropped it.
@@ -21,6 +21,9 @@ use std::fmt;
 
 /// Size of a read.
 pub(crate) const READ_BYTES: usize = 256 * 1024;
+
+/// A smaller batch, such as one of `write_all`, takes one read. Linux then reads further ahead on the disk.
+const WHOLE_READ_BYTES: usize = 2 << 20;
 
 /// A checked batch of a snapshot, which owns its bytes. Clones share them.
 #[derive(Clone)]
@@ -139,13 +142,15 @@ impl<'a> Batches<'a> {
             let left = usize::try_from(self.len - self.read).unwrap_or(usize::MAX);
             let missing = self.scan.missing(self.buf.len());
             // What is read after the end of a large batch must be copied to the memory of the next one.
-            let is_large = self.scan.unfinished_header().is_some_and(|header| header.size() >= READ_BYTES);
-            let piece = READ_BYTES.min(left).min(if is_large { missing + FRONT_BYTES } else { usize::MAX });
-            // Reserve space for the complete batch and this piece at once. The scan has compared the size of the batch with
-            // the length of the file.
-            self.reserve(missing.min(left) + if is_large { FRONT_BYTES } else { piece });
+            let (piece, beyond) = match self.scan.unfinished_header().map(|header| header.size()) {
+                Some(READ_BYTES..WHOLE_READ_BYTES) => (missing + FRONT_BYTES, FRONT_BYTES),
+                Some(WHOLE_READ_BYTES..) => (READ_BYTES.min(missing + FRONT_BYTES), FRONT_BYTES),
+                _ => (READ_BYTES, READ_BYTES.min(left)),
+            };
+            // Reserve space for the complete batch at once. The scan has compared its size with the length of the file.
+            self.reserve(missing.min(left) + beyond);
             let had = self.buf.len();
-            self.buf = self.file.read_at(self.read, piece, std::mem::take(&mut self.buf)).await?;
+            self.buf = self.file.read_at(self.read, piece.min(left), std::mem::take(&mut self.buf)).await?;
             let now = self.buf.len() - had;
             if now == 0 {
                 let (size, left) = (self.len - position, self.read - position);

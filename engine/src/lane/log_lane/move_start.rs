@@ -5,7 +5,7 @@
 //! checks the snapshot before this, and removes the files afterwards.
 
 use crate::lane::shared::ops::Lend;
-use crate::lane::shared::state::{LogLane, Spare};
+use crate::lane::shared::state::LogLane;
 use crate::log_state::removal::{Removed, move_start};
 use crate::values::ids::SnapshotId;
 use crate::values::outcome::log_error::LogError;
@@ -67,7 +67,7 @@ impl LogLane {
             return;
         }
 
-        let borrows = matches!(self.spare, Spare::Short | Spare::Complete);
+        let borrows = self.has_spare();
         let freed = if borrows { self.lend_spare().await } else { self.free_space().await };
         if freed.is_ok() {
             let _ = self.write_start().await;

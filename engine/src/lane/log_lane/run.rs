@@ -158,6 +158,7 @@ impl LogLane {
                     self.renew_state().await;
                 }
             }
+            Some(LogOp::NoteCommit) => self.state_file.changed(self.shared.rt.monotonic()),
             Some(LogOp::Flush { answer }) => {
                 answer.send(self.shared.fenced().map_or(Ok(()), |fenced| Err(fenced.clone())));
             }

@@ -9,6 +9,7 @@ use crate::log_state::log::LogState;
 use crate::log_state::state::{STATE_FILE, State};
 use crate::metrics::Metrics;
 use crate::recover::apply::cut_copies::empty_cut_dir;
+use crate::sync::Ordering;
 use crate::values::error::{fences, reason};
 use crate::values::ids::Offset;
 use crate::values::target::target;
@@ -99,6 +100,7 @@ impl LogLane {
         // The state describes the index files too.
         self.write_index_entries().await?;
         let begun = self.shared.rt.monotonic();
+        self.shared.is_commit_recorded.store(true, Ordering::SeqCst);
         self.replace(STATE_FILE, self.state(clean, |_, _| {}).as_bytes()).await?;
         self.state_file.replaced(self.shared.rt.monotonic().saturating_sub(begun));
         Ok(())
@@ -115,10 +117,9 @@ impl LogLane {
     pub(crate) fn state(&self, clean: bool, change: impl FnOnce(&LogState, &mut State)) -> String {
         let checked_level =
             if self.shared.config.check_records { MetadataVersion::LATEST_TESTING.0 } else { 0 };
-        let (own_snapshot, has_own_state) =
-            (self.shared.own_snapshot(), self.shared.own_state.lock().is_some());
+        let (own_snapshot, own_state) = (self.shared.own_snapshot(), self.shared.own_state_number());
         self.shared.log_state.with(|log_state| {
-            let mut state = State { own_snapshot, has_own_state, ..log_state.state(clean, checked_level) };
+            let mut state = State { own_snapshot, own_state, ..log_state.state(clean, checked_level) };
             self.state_file.announced.write_to(&mut state);
             (state.damaged, state.is_shortened) = (self.damaged, Some(self.has_removed_epochs));
             change(log_state, &mut state);
@@ -134,6 +135,15 @@ impl LogLane {
         content: &(impl AsRef<[u8]> + Sync + ?Sized),
     ) -> Result<(), IoError> {
         match self.replace(name, content.as_ref()).await {
+            Err(cause) if self.is_full(&cause) && self.has_spare() => {
+                let replaced = match self.lend_spare().await {
+                    Ok(()) => self.replace(name, content.as_ref()).await,
+                    not_lent => not_lent,
+                };
+                // The operation is not over, so the other small files must wait.
+                let _ = self.fill_spare().await;
+                replaced
+            }
             Err(cause) if self.is_full(&cause) => {
                 self.free_space().await?;
                 self.replace(name, content.as_ref()).await

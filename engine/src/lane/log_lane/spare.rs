@@ -1,7 +1,7 @@
 //! The spare file of a log of own records: the space with which it can free records on a full disk.
 //!
 //! Records take no new space unless the spare file is complete. So the program cannot fill the disk beyond the point from which it can
-//! drain its log. A snapshot or a removal that finds no space borrows the spare file. The space comes back with the removal, which replaces
+//! drain its log. A snapshot, a removal, a vote, or a truncation that finds no space borrows the spare file. The space comes back with the removal, which replaces
 //! files by others of about the same size, also if no segment is removed.
 
 use crate::files::spare::{SPARE_BYTES, SPARE_FILE, fill_spare, release_spare};
@@ -58,15 +58,29 @@ impl LogLane {
     /// Takes as much space as there is, before another program does. The next append takes the rest, or gets the error.
     pub(crate) async fn take_spare_back(&mut self) {
         if matches!(self.spare, Spare::Short | Spare::Lent) && self.shared.fenced().is_none() {
-            self.spare = Spare::Short;
             let _ = self.complete_spare().await;
         }
     }
 
-    async fn complete_spare(&mut self) -> Result<(), IoError> {
+    /// False if the log keeps none, or has lent it.
+    pub(crate) fn has_spare(&self) -> bool {
+        matches!(self.spare, Spare::Short | Spare::Complete)
+    }
+
+    /// Takes the space back. The next append still checks it.
+    pub(crate) async fn fill_spare(&mut self) -> Result<(), IoError> {
+        self.spare = Spare::Short;
+        if let Some(fenced) = self.shared.fenced() {
+            return Err(fenced.cause.clone());
+        }
+
         self.fence_if_other_dir().await?;
         let filled = fill_spare(&*self.disk, &self.shared.part_dir).await;
-        filled.inspect_err(|cause| self.fence_if_unknown(cause))?;
+        filled.inspect_err(|cause| self.fence_if_unknown(cause))
+    }
+
+    async fn complete_spare(&mut self) -> Result<(), IoError> {
+        self.fill_spare().await?;
 
         // An epoch may have begun without space for this file.
         if self.shared.log_state.with(|state| self.epochs_are_missing(state)) {

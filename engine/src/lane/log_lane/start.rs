@@ -2,6 +2,7 @@
 
 use crate::files::active_segment::ActiveSegment;
 use crate::files::dir::{LogLease, MetadataDir};
+use crate::files::spare::release_spare;
 use crate::lane::commit_delay::CommitDelay;
 use crate::lane::pace::FastestCommit;
 use crate::lane::read_lane;
@@ -26,7 +27,7 @@ use crate::sync::fence::Fence;
 use crate::sync::observed::Observed;
 use crate::sync::queue::Queue;
 use crate::sync::semaphore::Semaphore;
-use crate::sync::{Mutex, OnceLock};
+use crate::sync::{AtomicBool, Mutex, OnceLock};
 use crate::values::config::{LogConfig, Role};
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::open_error::OpenError;
@@ -39,8 +40,26 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use tracing::{Span, instrument};
 
+/// A crash can leave a segment without its index files. On a full disk, a log of own records gets their space from its spare file.
+pub(crate) async fn start_with_spare(
+    disk: &Arc<dyn Disk>,
+    dir: &MetadataDir,
+    lease: &Arc<LogLease>,
+    config: LogConfig,
+) -> Result<(OpenReport, LogLane), OpenError> {
+    match start(disk, dir, lease, config.clone()).await {
+        Err(OpenError::NoSpace { .. }) if config.has_own_records => {
+            release_spare(&**disk, &dir.path().join(names::METADATA_PARTITION_DIR)).await?;
+            let (report, mut lane) = start(disk, dir, lease, config).await?;
+            lane.refill_spare().await;
+            Ok((report, lane))
+        }
+        started => started,
+    }
+}
+
 #[instrument(name = "kraftlog.open", target = "kraftlog::lane::log_lane::start", skip_all, fields(dir = %dir.path().display(), start, end))]
-pub(crate) async fn start(
+async fn start(
     disk: &Arc<dyn Disk>,
     dir: &MetadataDir,
     lease: &Arc<LogLease>,
@@ -156,6 +175,7 @@ fn shared(
         ending: Arc::new(Ending::new()),
         conflict: OnceLock::new(),
         own_state: Mutex::new(None),
+        is_commit_recorded: AtomicBool::new(true),
         running: Arc::default(),
         lease: Arc::downgrade(lease),
         config,

@@ -57,6 +57,8 @@ pub(crate) enum LogOp {
     },
     /// Replaces `kraftlog.state` before it is due.
     RenewState,
+    /// The high watermark has risen, so `kraftlog.state` becomes due also without an append.
+    NoteCommit,
     /// Closes the log. Nothing is queued after it.
     Close {
         answer: Sender<Result<CloseReport, LogError>>,

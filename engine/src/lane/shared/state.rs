@@ -18,6 +18,7 @@ use crate::lane::shared::order::Order;
 use crate::lane::shared::snapshots::Snapshots;
 use crate::lane::shared::state_file::StateFile;
 use crate::log_state::log::{LogState, SegmentId};
+use crate::log_state::own_state::OwnState;
 use crate::log_state::vote::RecordedVote;
 use crate::metrics::Metrics;
 use crate::sync::ending::Ending;
@@ -27,12 +28,11 @@ use crate::sync::oneshot::Receiver;
 use crate::sync::queue::{Borrowed, Queue};
 use crate::sync::running::Running;
 use crate::sync::semaphore::Semaphore;
-use crate::sync::{Mutex, OnceLock};
+use crate::sync::{AtomicBool, Mutex, OnceLock};
 use crate::values::config::LogConfig;
 use crate::values::conflict::ReplayConflict;
 use crate::values::error::{Fenced, QueueClosed};
 use crate::values::ids::{Epoch, NodeId, Offset, SnapshotId};
-use bytes::Bytes;
 use kraftlog_io::{Disk, IoError, Rt};
 use std::any::Any;
 use std::collections::VecDeque;
@@ -66,7 +66,9 @@ pub(crate) struct Shared {
     /// A record that the program could not apply.
     pub(crate) conflict: OnceLock<ReplayConflict>,
     /// The durable content of the [file of the program](crate::log_state::own_state).
-    pub(crate) own_state: Mutex<Option<Bytes>>,
+    pub(crate) own_state: Mutex<Option<OwnState>>,
+    /// The high watermark was not raised since the last `kraftlog.state`. Only a log of own records clears this.
+    pub(crate) is_commit_recorded: AtomicBool,
     pub(crate) running: Arc<Running>,
     /// The lanes hold the lease. When the last one ends, the directory is free, also if handles are left.
     pub(crate) lease: Weak<LogLease>,
@@ -103,6 +105,11 @@ impl Shared {
     /// The log must not start at `id` then.
     pub(crate) fn state_before(&self, id: SnapshotId) -> Option<SnapshotId> {
         self.own_snapshot().filter(|state| state.end_offset < id.end_offset)
+    }
+
+    /// 0 if the program has stored no state.
+    pub(crate) fn own_state_number(&self) -> u64 {
+        self.own_state.lock().as_ref().map_or(0, |state| state.number)
     }
 
     /// For the field `node` of an event.

@@ -29,7 +29,7 @@ pub(crate) struct StateFile {
     /// When the first append that the file lacks became durable.
     lags_since: Option<Duration>,
     bytes_since: u64,
-    /// When the last append became durable.
+    /// When the last append became durable, or the high watermark of an idle log rose.
     pub(crate) appended_at: Duration,
     /// How long the last group took to become durable.
     group_took: Duration,
@@ -51,9 +51,15 @@ pub(crate) struct Announced {
 impl StateFile {
     /// A group has become durable.
     pub(crate) fn appended(&mut self, bytes: u64, took: Duration, now: Duration) {
-        self.lags_since.get_or_insert(now);
+        self.changed(now);
         self.bytes_since += bytes;
-        (self.appended_at, self.group_took) = (now, took);
+        self.group_took = took;
+    }
+
+    /// The file lacks something from now on.
+    pub(crate) fn changed(&mut self, now: Duration) {
+        self.lags_since.get_or_insert(now);
+        self.appended_at = now;
     }
 
     /// The next open notices that a new segment is gone only if the file names it. A fast log leaves that to the next replacement.

@@ -9,11 +9,12 @@
 
 use crate::lane::bulk_lane;
 use crate::lane::shared::order::Hold;
-use crate::lane::shared::received::check_received;
+use crate::lane::shared::received::{check_received, is_ahead};
 use crate::lane::shared::snapshot_ops::{BulkOp, WriterId};
 use crate::log::handle::MetadataLog;
 use crate::sync::oneshot::{Receiver, oneshot};
 use crate::values::ids::{Epoch, Leader, NodeId, Offset, SnapshotId};
+use crate::values::outcome::log_error::LogError;
 use crate::values::snapshot::error::SnapshotError;
 use crate::values::snapshot::transfer::{SnapshotBytes, StoredSnapshot};
 use crate::values::target::target;
@@ -25,15 +26,6 @@ const OFFSETS_AFTER_MIN: i64 = 1 << 31;
 
 /// Kafka's answer if it knows no leader.
 const NO_LEADER: Leader = Leader { node: NodeId(-1), epoch: Epoch(-1) };
-
-/// Refuses an id at which no log can start.
-pub(crate) fn check_id(id: SnapshotId) -> Result<(), SnapshotError> {
-    let has_space_after = id.end_offset.0.checked_add(OFFSETS_AFTER_MIN).is_some();
-    if id.end_offset <= Offset::ZERO || id.epoch < Epoch::ZERO || !has_space_after {
-        return Err(SnapshotError::InvalidId { id });
-    }
-    Ok(())
-}
 
 /// Receives one snapshot. It keeps the log open.
 #[must_use = "a receiver that is dropped before `finish` stores nothing"]
@@ -58,7 +50,7 @@ impl MetadataLog {
     /// the log), it will replace the log. If the log has all its records, it is only stored.
     ///
     /// With a `leader`, the transfer stops when `quorum-state` has a newer epoch. Pass `None`, also to each write, if your consensus decides
-    /// itself whose snapshot counts.
+    /// itself whose snapshot counts. The call then removes uncommitted records of a newer epoch at once, if they contradict the snapshot.
     ///
     /// # Errors
     /// [`SnapshotError`]; no file was created.
@@ -70,9 +62,16 @@ impl MetadataLog {
         id: SnapshotId,
         leader: impl Into<Option<Leader>>,
     ) -> Result<SnapshotReceiver, SnapshotError> {
-        check_id(id)?;
+        let has_space_after = id.end_offset.0.checked_add(OFFSETS_AFTER_MIN).is_some();
+        if id.end_offset <= Offset::ZERO || id.epoch < Epoch::ZERO || !has_space_after {
+            return Err(SnapshotError::InvalidId { id });
+        }
         let (shared, leader) = (self.shared(), leader.into());
         let epoch = leader.map(|leader| leader.epoch);
+        if leader.is_none() {
+            self.remove_contradicting(id).await.map_err(|cause| cause.before_snapshot(id))?;
+        }
+
         let mut checked = check_received(shared, id, epoch);
         if let Err(SnapshotError::AlreadyKnown { .. }) = &checked
             && !self.has_good_file(id).await
@@ -100,6 +99,22 @@ impl MetadataLog {
         };
         receiver.wait().await?;
         Ok(receiver)
+    }
+
+    /// A snapshot replaces only a log without a newer epoch. If the log lacks the last record of the snapshot, such records are from a leader
+    /// whose log has lost, and can never be committed. With Kafka's fetches, a truncation has come first.
+    async fn remove_contradicting(&self, id: SnapshotId) -> Result<(), LogError> {
+        if self.last_epoch() <= id.epoch {
+            return Ok(());
+        }
+
+        let end = self.end_offset_for_epoch(id.epoch).end_offset.max(self.start_offset());
+        let is_accepted_then = self.committed_end() <= end.min(id.end_offset - 1)
+            && is_ahead(id, self.epoch_at(end - 1).unwrap_or(Epoch::ZERO), end);
+        if is_accepted_then {
+            self.truncate_to(end).await?;
+        }
+        Ok(())
     }
 
     /// False if the file of a listed snapshot is lost or damaged. Then the log does not list it any more. The file is read only

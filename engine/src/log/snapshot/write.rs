@@ -50,6 +50,8 @@ pub struct SnapshotWriter {
     /// The answer to the last write.
     written: Option<Receiver<Result<(), SnapshotError>>>,
     failed: Option<SnapshotError>,
+    /// A call of `write_all` has begun, and has not added all its bytes.
+    is_interrupted: bool,
     /// A log of own records frees no records before the snapshot of its program is written.
     _loan: Option<Loan>,
 }
@@ -85,6 +87,7 @@ impl SnapshotWriter {
             content,
             written: Some(created),
             failed: None,
+            is_interrupted: false,
             _loan: loan,
         };
         new.wait().await?;
@@ -131,12 +134,14 @@ impl SnapshotWriter {
     /// Those of [`append`](Self::append). With [`check_records`](crate::LogConfig::check_records), the bytes must be one metadata record.
     ///
     /// # Cancel safety
-    /// If the future is dropped, a part of the bytes may be added. Drop the writer then.
+    /// If the future is dropped, the snapshot is lost: later calls return [`SnapshotError::Interrupted`].
     pub async fn write_all(&mut self, mut bytes: &[u8]) -> Result<(), SnapshotError> {
-        if self.content.is_some() {
+        // With an empty record, the snapshot of an empty state differs from one without a state.
+        if self.content.is_some() || bytes.is_empty() {
             return self.append(&[bytes]).await;
         }
         self.check_usable()?;
+        self.is_interrupted = true;
         self.note_records(bytes.len()).await;
 
         let rt = Arc::clone(&self.log.shared().rt);
@@ -152,6 +157,7 @@ impl SnapshotWriter {
                 self.wait().await?;
             }
         }
+        self.is_interrupted = false;
         Ok(())
     }
 
@@ -277,7 +283,8 @@ impl SnapshotWriter {
 
     fn check_usable(&self) -> Result<(), SnapshotError> {
         self.failed.clone().map_or(Ok(()), Err)?;
-        Ok(self.log.shared().check_open()?)
+        self.log.shared().check_open()?;
+        if self.is_interrupted { Err(SnapshotError::Interrupted { id: self.id }) } else { Ok(()) }
     }
 
     /// Sends a batch to the lane.

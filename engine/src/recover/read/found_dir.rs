@@ -1,7 +1,7 @@
 //! The files in the partition directory: one listing, and the content of the small files. Nothing is written.
 
 use crate::log_state::catalog::Catalog;
-use crate::log_state::own_state::{self, OWN_STATE_FILE, OWN_STATE_FILE_BYTES_MAX};
+use crate::log_state::own_state::{OWN_STATE_FILE, OWN_STATE_FILE_BYTES_MAX, OwnState};
 use crate::log_state::state::{STATE_BYTES_MAX, STATE_FILE, State};
 use crate::log_state::vote::{Forgotten, NEW_VOTER_FILE, OwnId};
 use crate::recover::read::kafka_signs;
@@ -11,7 +11,6 @@ use crate::values::error::not_a_file;
 use crate::values::ids::{NodeId, Offset, SnapshotId};
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::StateFault;
-use bytes::Bytes;
 use kraftlog_codecs::epochs::{EpochEntry, EpochsError};
 use kraftlog_codecs::index::INDEX_BYTES_MAX;
 use kraftlog_codecs::meta_properties::MetaProperties;
@@ -64,7 +63,7 @@ pub(crate) struct FoundDir {
     pub(crate) state: Option<State>,
     pub(crate) state_fault: Option<StateFault>,
     pub(crate) quorum: Option<QuorumState>,
-    pub(crate) own_state: Option<Bytes>,
+    pub(crate) own_state: Option<OwnState>,
     pub(crate) epochs: Result<Vec<EpochEntry>, EpochsError>,
     pub(crate) epochs_exist: bool,
     pub(crate) partition_metadata_exists: bool,
@@ -290,16 +289,15 @@ async fn read_own_state(
     entries: &[Entry],
     found: &mut FoundDir,
 ) -> Result<(), OpenError> {
-    let is_named = found.state.as_ref().is_some_and(|state| state.has_own_state);
-    if !is_named && entries.iter().all(|entry| entry.name != OWN_STATE_FILE) {
+    let recorded = found.state.as_ref().map_or(0, |state| state.own_state);
+    if recorded == 0 && entries.iter().all(|entry| entry.name != OWN_STATE_FILE) {
         return Ok(());
     }
 
     let path = part_dir.join(OWN_STATE_FILE);
     let file = small_file(disk, &path, OWN_STATE_FILE_BYTES_MAX).await?;
-    let state = file.as_deref().and_then(own_state::decode);
-    let state = state.ok_or(OpenError::OwnStateLost { path, exists: file.is_some() })?;
-    found.own_state = Some(Bytes::copy_from_slice(state));
+    let state = file.as_deref().and_then(OwnState::decode).filter(|state| state.number >= recorded);
+    found.own_state = Some(state.ok_or(OpenError::OwnStateLost { path, exists: file.is_some() })?);
     Ok(())
 }
 

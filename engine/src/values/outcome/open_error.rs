@@ -270,10 +270,10 @@ pub enum OpenError {
         #[source]
         cause: QuorumStateError,
     },
-    /// The file of [`store_own_state`](crate::MetadataLog::store_own_state) is damaged, or has vanished.
+    /// The file of [`store_own_state`](crate::MetadataLog::store_own_state) is damaged, is an older copy, or has vanished.
     #[error(
         "{} is {}, and without it this node could vote twice in one term; nothing was changed; keep the directory, remove the node from its quorum, and add one with a new directory",
-        path.display(), if *exists { "damaged" } else { "missing" }
+        path.display(), if *exists { "damaged or an older copy" } else { "missing" }
     )]
     #[non_exhaustive]
     OwnStateLost {

@@ -148,6 +148,13 @@ pub enum SnapshotError {
         /// The snapshot that stays.
         state: SnapshotId,
     },
+    /// The future of a [`write_all`](crate::snapshot::SnapshotWriter::write_all) was dropped.
+    #[error("snapshot {id} lacks bytes, because a write was interrupted; begin it again")]
+    #[non_exhaustive]
+    Interrupted {
+        /// The snapshot.
+        id: SnapshotId,
+    },
 
     // Receiving.
     /// No leader offers a snapshot with this id.
@@ -286,6 +293,7 @@ impl SnapshotError {
             | E::InvalidId { .. }
             | E::OtherPart { .. }
             | E::BadPart { .. }
+            | E::Interrupted { .. }
             | E::Incomplete { .. } => ErrorKind::Invalid,
             E::AlreadyKnown { .. }
             | E::Outdated { .. }

@@ -16,6 +16,7 @@ mod offset_limits;
 mod prepared_space;
 mod properties;
 mod raft_store;
+mod raft_store_faults;
 mod read;
 mod readable;
 mod removed_files;

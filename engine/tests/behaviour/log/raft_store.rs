@@ -4,12 +4,9 @@ use crate::support::sim_node::{machine, try_open};
 use crate::support::{NO_OP, Place, wait};
 use kraftlog::bare_log::{AppendError, Isolation, MetadataDir, OpenError};
 use kraftlog::codecs::batch::{BatchBuilder, BatchOptions};
-use kraftlog::format::{FormatRequest, format_blocking};
 use kraftlog::io::{BackendChoice, rt::block_on};
 use kraftlog::snapshot::{SnapshotError, SnapshotReader};
-use kraftlog::{
-    EngineError, Epoch, ErrorKind, LogConfig, Member, MetadataLog, NodeConfig, NodeId, Offset, SnapshotId,
-};
+use kraftlog::{EngineError, Epoch, ErrorKind, LogConfig, MetadataLog, NodeId, Offset, SnapshotId};
 use kraftlog_io::sim::{Latency, Machine};
 use std::path::Path;
 
@@ -27,7 +24,7 @@ fn try_open_real(dir: &Path) -> Result<MetadataLog, OpenError> {
 }
 
 /// Each entry has its epoch as its only byte.
-async fn append(log: &MetadataLog, first: i64, epochs: &[u8]) -> Result<(), EngineError> {
+pub(super) async fn append(log: &MetadataLog, first: i64, epochs: &[u8]) -> Result<(), EngineError> {
     let entries = epochs.iter().map(|epoch| (Epoch(i32::from(*epoch)), [*epoch]));
     log.append_entries(Offset(first), entries).await?.durable().await?;
     Ok(())
@@ -170,12 +167,16 @@ fn open_refuses_a_directory_that_has_lost_the_vote_or_the_whole_log() {
 
     let log = try_open_real(folder.path()).unwrap();
     assert!(block_on(log.store_own_state(&vec![1; (1 << 20) + 1])).is_err());
+    block_on(log.store_own_state(b"older vote")).unwrap();
+    let older = std::fs::read(&file).unwrap();
     block_on(log.store_own_state(b"vote")).unwrap();
     log.close_blocking().unwrap();
 
     let good = std::fs::read(&file).unwrap();
-    std::fs::write(&file, &good[..good.len() - 1]).unwrap();
-    assert!(matches!(try_open_real(folder.path()), Err(OpenError::OwnStateLost { exists: true, .. })));
+    for bad in [&good[..good.len() - 1], &older] {
+        std::fs::write(&file, bad).unwrap();
+        assert!(matches!(try_open_real(folder.path()), Err(OpenError::OwnStateLost { exists: true, .. })));
+    }
     std::fs::remove_file(&file).unwrap();
     assert!(matches!(try_open_real(folder.path()), Err(OpenError::OwnStateLost { exists: false, .. })));
 
@@ -252,21 +253,24 @@ fn a_log_that_is_alone_takes_entries_only_at_its_end_and_in_its_epoch() {
 }
 
 #[test]
-fn the_log_of_a_member_never_gets_an_empty_snapshot() {
+fn a_blocking_removal_does_not_wait_for_a_task_that_cannot_run() {
     let folder = tempfile::tempdir().unwrap();
-    let config = NodeConfig::builder(NodeId(1), folder.path()).voter(NodeId(1), "localhost", 9093);
-    let config = config.build().unwrap();
-    format_blocking(&FormatRequest::new(config.clone(), CLUSTER_ID)).unwrap();
+    let log = try_open_real(folder.path()).unwrap();
+    block_on(append(&log, 0, &[1, 1, 1])).unwrap();
 
-    block_on(async {
-        let builder = Member::builder(config).log_options(|options| {
-            let (node_id, voters) = (options.node_id, options.static_voters.take());
-            *options = LogConfig::for_own_records();
-            (options.node_id, options.static_voters) = (node_id, voters);
-        });
-        let node = builder.start().await.unwrap();
-        node.lead_alone().await.unwrap().activate().await.unwrap();
-        assert_eq!(node.log().free_before(node.log().end_offset()).await.unwrap(), Offset::ZERO);
-        node.close().await.unwrap();
-    });
+    let mut of_other_task = Box::pin(log.free_before(log.update_high_watermark(Offset(1))));
+    let _ = futures_util::FutureExt::now_or_never(&mut of_other_task);
+    assert_eq!(block_on(log.start_at(SnapshotId::new(9, 1))).unwrap(), Offset(9));
+}
+
+#[test]
+fn a_directory_with_a_vote_gets_no_new_identity() {
+    let folder = tempfile::tempdir().unwrap();
+    let log = try_open_real(folder.path()).unwrap();
+    block_on(log.store_own_state(b"vote")).unwrap();
+    log.close_blocking().unwrap();
+
+    let dir = block_on(MetadataDir::open(folder.path(), BackendChoice::Auto)).unwrap();
+    let error = block_on(dir.write_identity(CLUSTER_ID, NodeId(2))).unwrap_err();
+    assert!(matches!(error, kraftlog::node::StartError::DirectoryHasData { .. }), "{error}");
 }

@@ -258,6 +258,15 @@ impl Change<'_> {
         if store.ids().any(|id| id == (end, epoch)) {
             return Err("AlreadyKnown");
         }
+
+        let kept = store.start + store.entries.iter().filter(|(other, _)| *other <= epoch).count() as i64;
+        if store.committed <= kept.min(end - 1)
+            && (epoch, end) > (store.epoch_at(kept - 1).unwrap_or(0), kept)
+        {
+            self.truncate_to(kept)?;
+        }
+
+        let store = &*self.store;
         if (epoch, end) > (store.last_epoch(), store.end()) {
             return if end <= store.committed {
                 Err("Committed")

@@ -85,7 +85,7 @@ pub(super) fn finding(part_dir: &Path, error: OpenError) -> Result<Option<Findin
         ),
         OpenError::OwnStateLost { path, exists, .. } => {
             let found = if exists { "other bytes" } else { "no file" };
-            Finding::new(Kind::OwnStateLost, path, "the state of a program, with a right CRC", found)
+            Finding::new(Kind::OwnStateLost, path, "the last state of a program, with a right CRC", found)
         }
         OpenError::VoterSetMismatch { path, recorded, configured } => {
             let (added, removed) = (&configured - &recorded, &recorded - &configured);
