@@ -9,6 +9,7 @@ use indicatif::HumanBytes;
 use kraftlog_backup::{
     Backup, BackupError, BackupName, Location, RetentionStop, StopCause, Store, Writer, Written,
 };
+use kraftlog_core::Offset;
 use kraftlog_tools::verify::Finding;
 use serde::Serialize;
 use std::fmt;
@@ -119,9 +120,17 @@ pub(crate) fn store_warnings(written: &Written, is_plain: bool) -> Vec<String> {
 
     let mut all = first_ones(passed_over);
     all.extend(line.into_iter().chain(gap).chain(behind).chain(plain));
+    all.extend(backup.lacks_state_before.map(state_warning));
     all.extend(written.mixed_lines.iter().map(mixed_line));
     all.extend(written.stops.iter().map(stop_warning).chain(objects));
     all
+}
+
+/// For the log of a program that has freed its records.
+pub(crate) fn state_warning(start: Offset) -> String {
+    format!(
+        "the state before offset {start} is not in this backup. If the program keeps a snapshot outside of its log, save that, too"
+    )
 }
 
 /// It has no time that changes with each backup, so that an observer prints it once.

@@ -219,6 +219,32 @@ fn its_damage_is_found_and_a_backup_is_not_called_sound() {
 
         assert_eq!(findings(&place, &["d"]), [kind]);
         place.run(&["backup", "d", "--to", "b.tar.gz"]).expect(code, "");
+
+        if kind == "OwnStateLost" {
+            place.shell("mkdir back && tar xzf b.tar.gz -C back").expect(0, "");
+            assert_eq!(findings(&place, &["back"]), [kind]);
+            place.shell("rm back/__cluster_metadata-0/kraftlog.own-state").expect(0, "");
+            assert_eq!(open(&place, "back").own_state(), None);
+        }
+    }
+}
+
+#[test]
+fn a_backup_says_if_the_state_of_the_freed_entries_is_elsewhere() {
+    for has_snapshot in [false, true] {
+        let place = written(false, |log| {
+            entries(log);
+            if has_snapshot {
+                snapshot(log, 4);
+            }
+            block_on(log.free_before(log.update_high_watermark(Offset(4)))).unwrap();
+        });
+        for target in ["store", "b.tar.gz"] {
+            let ran = place.run(&["backup", "d", "--to", target]).expect(0, "");
+            let warns =
+                [ran.out, ran.err].concat().contains("the state before offset 4 is not in this backup");
+            assert_eq!(warns, !has_snapshot, "{target}");
+        }
     }
 }
 

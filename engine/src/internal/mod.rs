@@ -11,6 +11,7 @@ mod snapshots;
 
 // Names, limits, and modes of files.
 pub use crate::files::steps::{RECORDS_MODE, SNAPSHOT_MODE, mode_of, protect_records};
+pub use crate::lane::shared::snapshots::EMPTY_SNAPSHOT_BYTES;
 pub use crate::log_state::own_state::{OWN_STATE_FILE, OWN_STATE_FILE_BYTES_MAX};
 pub use crate::log_state::state::STATE_FILE;
 pub use crate::log_state::vote::OLDER_COPY;

@@ -60,7 +60,7 @@ impl MetadataLog {
     /// A crash leaves the new log or the old one. The old one may lack entries that contradict the snapshot, and so can never be committed.
     ///
     /// # Errors
-    /// [`LogError::NotOwnRecords`]. The kind `Refused` if the snapshot contradicts committed entries.
+    /// [`LogError::NotOwnRecords`]. [`SnapshotError::Committed`] if the snapshot contradicts committed entries.
     /// [`SnapshotError::WouldLoseState`] if a log with a snapshot of your state would begin again; use [`store_snapshot`](Self::store_snapshot) then.
     /// Those of `store_snapshot` and `free_before`.
     ///
@@ -116,6 +116,10 @@ impl MetadataLog {
     async fn begin_again(&self, id: SnapshotId) -> Result<Offset, EngineError> {
         if let Some(state) = self.shared().own_snapshot() {
             return Err(SnapshotError::WouldLoseState { id, state }.into());
+        }
+        let committed = self.committed_end();
+        if id.end_offset <= committed || self.epoch_at(committed - 1) > Some(id.epoch) {
+            return Err(SnapshotError::Committed { id, committed }.into());
         }
 
         let (now, mut file) = (self.now_ms(), Vec::new());

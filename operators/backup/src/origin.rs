@@ -9,7 +9,7 @@ use crate::progress::OnProgress;
 use crate::source::{FINDINGS_FILE, FINDINGS_MAX, Source};
 use kraftlog_core::Offset;
 use kraftlog_core::codecs::batch::BatchHeader;
-use kraftlog_core::codecs::names::QUORUM_STATE;
+use kraftlog_core::codecs::names::{METADATA_PARTITION_DIR, QUORUM_STATE};
 use kraftlog_core::codecs::uuid::Uuid;
 use kraftlog_core::internal::OWN_STATE_FILE;
 use kraftlog_core::io::rt::block_on;
@@ -107,11 +107,16 @@ impl Origin {
             excerpt.files.insert(0, (OBSERVER_MARKER.into(), ExcerptFile::Bytes(Vec::new())));
         }
 
-        // With a vote that cannot be read, neither a restore nor an open would take the records.
-        for (kind, name) in [(Kind::QuorumStateInvalid, QUORUM_STATE), (Kind::OwnStateLost, OWN_STATE_FILE)] {
-            if self.directory.report.findings.iter().any(|finding| finding.kind == kind) {
-                excerpt.files.retain(|(path, _)| !path.ends_with(name));
-            }
+        // A restore refuses a vote that it cannot read, but needs none.
+        let has_found = |kind| self.directory.report.findings.iter().any(|finding| finding.kind == kind);
+        if has_found(Kind::QuorumStateInvalid) {
+            excerpt.files.retain(|(path, _)| !path.ends_with(QUORUM_STATE));
+        }
+        // With an empty file, an open refuses the copy, too. Without one, it would begin with no vote.
+        if has_found(Kind::OwnStateLost) {
+            excerpt.files.retain(|(path, _)| !path.ends_with(OWN_STATE_FILE));
+            let path = Path::new(METADATA_PARTITION_DIR).join(OWN_STATE_FILE);
+            excerpt.files.push((path, ExcerptFile::Bytes(Vec::new())));
         }
         if !self.findings.is_empty() {
             let text = self.findings.join("\n") + "\n";

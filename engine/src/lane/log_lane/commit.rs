@@ -249,7 +249,10 @@ impl LogLane {
     /// On success, the group can be read and is durable.
     async fn write_and_sync(&mut self, group: Group) -> Result<(), AppendSyncError> {
         // Open relies on it to judge a torn group, and to write it again.
-        debug_assert!(self.is_announced(group), "`kraftlog.state` does not announce the group");
+        debug_assert!(
+            self.state_file.announced.has_room_for(group.bytes as u64),
+            "a group is larger than announced"
+        );
         let take_bytes = |op: &mut AppendOp| Bytes::from(std::mem::take(&mut op.bytes));
         let bufs = &Vec::from_iter(appends_mut(&mut self.pending).take(group.ops).map(take_bytes))[..];
         let (state, pending) = (&self.shared.log_state, &self.pending);

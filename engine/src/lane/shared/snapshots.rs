@@ -48,7 +48,7 @@ pub(crate) struct Snapshots {
 }
 
 /// The length of a snapshot without records and voters: its header batch and its footer batch.
-pub(crate) const EMPTY_SNAPSHOT_BYTES: u64 = 83 + 75;
+pub const EMPTY_SNAPSHOT_BYTES: u64 = 83 + 75;
 
 /// The identity of a snapshot's file. A lost snapshot can be written or fetched again, and is another file then.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -99,13 +99,17 @@ impl Announced {
     /// True if these appends, which have so many bytes, may be written without another replacement.
     pub(crate) fn includes<'a>(&self, mut group: impl Iterator<Item = &'a AppendOp>, bytes: u64) -> bool {
         let Some(last) = self.epochs.last() else { return false };
-        bytes <= self.group_bytes_max
+        self.has_room_for(bytes)
             && group.all(|op| {
                 let first = &op.batches[0].header;
                 first.base_offset >= last.start_offset
                     && (first.leader_epoch, op.appended.epoch.0) == (last.epoch, last.epoch)
                     && (self.may_have_zero_sectors || !has_many_zeros(op))
             })
+    }
+
+    pub(crate) fn has_room_for(&self, group_bytes: u64) -> bool {
+        group_bytes <= self.group_bytes_max
     }
 
     /// The announcement that also includes these appends.

@@ -139,7 +139,7 @@ pub enum SnapshotError {
     /// In a log of [your own records](crate::LogConfig::for_own_records), it has no records, and would replace a snapshot that has some, or that is
     /// still written.
     #[error(
-        "snapshot {id} has no records, and would replace the state in snapshot {state}; if your state is empty now, write one record that says so"
+        "snapshot {id} has no records, and would replace the state in snapshot {state}; if your state is empty now, write one record that says so. If it is a leader's snapshot, give the file with its state to `store_snapshot`"
     )]
     #[non_exhaustive]
     WouldLoseState {

@@ -129,7 +129,7 @@ on_every_backend! {
     fn after_refused_records_the_writer_is_still_usable(place: &Place) {
         let log = lived(place, 5);
         let mut writer = log.create_snapshot_blocking(id(8, 1)).unwrap();
-        let refused = writer.append_blocking(&[[1, 99, 0, 0]]).unwrap_err();
+        let refused = writer.append_blocking(&[crate::support::records::abort()]).unwrap_err();
         assert!(matches!(refused, SnapshotError::Records(_)), "{refused}");
         writer.append_blocking(&[NO_OP]).unwrap();
         assert_eq!(writer.freeze_blocking().unwrap().records, 3);

@@ -18,6 +18,8 @@ use crate::origin::{Origin, refuse_if_unusable};
 use crate::progress::OnProgress;
 use crate::source::{Source, private_dir};
 use kraftlog_core::Offset;
+use kraftlog_core::codecs::names::METADATA_PARTITION_DIR;
+use kraftlog_core::internal::OWN_STATE_FILE;
 use kraftlog_core::io::rt::block_on;
 use kraftlog_core::io::{Op, PortableDisk};
 use kraftlog_tools::offline::{Directory, Excerpt, Finding, Target, VerifyOptions};
@@ -88,6 +90,11 @@ impl Archive {
     /// not sound, and each reader warns of it. The texts have names from files: escape them for a terminal.
     pub fn origin_findings(&self) -> &[String] {
         &self.origin_findings
+    }
+
+    /// See [`Excerpt::lacks_state_before`].
+    pub fn lacks_state_before(&self) -> Option<Offset> {
+        self.content.lacks_state_before()
     }
 
     /// True if it has neither [`findings`](Archive::findings) nor [`origin_findings`](Archive::origin_findings).
@@ -194,6 +201,13 @@ fn check(
             BackupError::Archive { source, .. } => failed(source.to_string()),
             other => other,
         })?;
+
+    // This mark of a lost vote is on purpose, and the findings of the origin have it.
+    let own_state = dir.join(METADATA_PARTITION_DIR).join(OWN_STATE_FILE);
+    if own_state.metadata().is_ok_and(|file| file.len() == 0) {
+        std::fs::remove_file(&own_state).map_err(at(Op::Remove, &own_state))?;
+    }
+
     let disk = PortableDisk::new();
     let mut options = VerifyOptions::default();
     options.deep = true;

@@ -61,6 +61,8 @@ pub struct Backup {
     pub is_plain_beside_encrypted: bool,
     /// See [`Archive::origin_findings`]. With these, the retention removes nothing. A backup that is not new is still sound.
     pub origin_findings: Vec<String>,
+    /// See [`Archive::lacks_state_before`]. `None` if it is not new.
+    pub lacks_state_before: Option<Offset>,
 }
 
 /// One attempt at a backup.
@@ -95,6 +97,7 @@ impl Backup {
             is_first: false,
             is_plain_beside_encrypted: false,
             origin_findings: Vec::new(),
+            lacks_state_before: None,
         }
     }
 
@@ -180,6 +183,7 @@ impl Addition<'_> {
             findings: archive.findings().to_vec(),
             not_understood: archive.not_understood().to_vec(),
             origin_findings: origin.findings.clone(),
+            lacks_state_before: archive.lacks_state_before(),
             ..Backup::without_remarks(&line, &name, manifest)
         })
     }

@@ -8,8 +8,8 @@ use kraftlog_codecs::partition_metadata::PartitionMetadata;
 use kraftlog_codecs::secrets::Length;
 use kraftlog_codecs::{epochs, names};
 use kraftlog_core::internal::{
-    META_PROPERTIES_BYTES_MAX, OWN_STATE_FILE, OWN_STATE_FILE_BYTES_MAX, checkpoint_path, epochs_from,
-    file_changed_error,
+    EMPTY_SNAPSHOT_BYTES, META_PROPERTIES_BYTES_MAX, OWN_STATE_FILE, OWN_STATE_FILE_BYTES_MAX,
+    checkpoint_path, epochs_from, file_changed_error,
 };
 use kraftlog_core::{Epoch, Offset, SnapshotId};
 use kraftlog_io::disk::read_file;
@@ -33,6 +33,18 @@ pub struct Excerpt {
     pub end_time_ms: Option<i64>,
     /// Each file with its path in the new directory.
     pub files: Vec<(PathBuf, ExcerptFile)>,
+}
+
+impl Excerpt {
+    /// Its start, if only an empty snapshot stands for the records before it. Their program keeps its state elsewhere.
+    pub fn lacks_state_before(&self) -> Option<Offset> {
+        let has_state = self.files.iter().any(|(path, file)| {
+            path.extension().is_some_and(|suffix| suffix == "checkpoint")
+                && matches!(file, ExcerptFile::Part(_, bytes) if bytes.end > EMPTY_SNAPSHOT_BYTES)
+        });
+        // The first entry of many Raft libraries has the index 1.
+        (!has_state && self.start > Offset(1)).then_some(self.start)
+    }
 }
 
 /// The content of a file of an [`Excerpt`].
