@@ -195,6 +195,7 @@ mod tests {
     use futures_channel::oneshot;
     use std::future::{pending, poll_fn};
 
+    #[expect(clippy::disallowed_methods, reason = "a real thread answers late")]
     async fn answer_of_a_thread() -> u8 {
         let (sender, answer) = oneshot::channel();
         std::thread::spawn(move || {

@@ -188,6 +188,7 @@ fn a_task_that_is_dropped_in_a_living_runtime_waits_for_its_write() {
 }
 
 #[test]
+#[expect(clippy::disallowed_methods, reason = "a real thread answers late")]
 fn a_blocking_call_is_refused_while_a_resting_runtime_has_the_write_of_a_dropped_task() {
     let is_refused = || {
         let (sender, answer) = futures_channel::oneshot::channel();

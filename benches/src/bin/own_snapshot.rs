@@ -72,6 +72,7 @@ fn ours(dir: &Path, part: &[u8]) -> Result<[Spent; 3], EngineError> {
     Ok([write, cached, cold])
 }
 
+#[expect(clippy::disallowed_methods, reason = "the plain calls are what the engine is compared with")]
 fn plain(dir: &Path, part: &[u8]) -> std::io::Result<[Spent; 3]> {
     let (temporary, path) = (dir.join("part"), dir.join("snapshot"));
     let (write, written) = clock::once(|| {

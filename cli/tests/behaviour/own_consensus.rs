@@ -231,14 +231,21 @@ fn its_damage_is_found_and_a_backup_is_not_called_sound() {
 
 #[test]
 fn a_backup_says_if_the_state_of_the_freed_entries_is_elsewhere() {
-    for has_snapshot in [false, true] {
-        let place = written(false, |log| {
-            entries(log);
-            if has_snapshot {
-                snapshot(log, 4);
-            }
-            block_on(log.free_before(log.update_high_watermark(Offset(4)))).unwrap();
-        });
+    fn free(log: &MetadataLog) {
+        block_on(log.free_before(log.update_high_watermark(Offset(4)))).unwrap();
+    }
+    let with_state_elsewhere: Story = |log| {
+        entries(log);
+        free(log);
+    };
+    let with_snapshot: Story = |log| {
+        entries(log);
+        snapshot(log, 4);
+        free(log);
+    };
+
+    for (story, has_snapshot) in [(with_state_elsewhere, false), (with_snapshot, true)] {
+        let place = written(false, story);
         for target in ["store", "b.tar.gz"] {
             let ran = place.run(&["backup", "d", "--to", target]).expect(0, "");
             let warns =
