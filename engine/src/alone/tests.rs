@@ -177,7 +177,7 @@ fn fill_disk(machine: &Machine) {
 }
 
 #[test]
-fn a_removal_that_is_dropped_on_a_full_disk_gives_the_spare_back() {
+fn a_removal_that_is_dropped_on_a_full_disk_continues_and_gives_the_spare_back() {
     for seed in 0..40 {
         let machine =
             Machine::with_disk(SimDisk::new(FileSystem::Weak, seed), Latency::Between(10, 100), seed);
@@ -195,6 +195,8 @@ fn a_removal_that_is_dropped_on_a_full_disk_gives_the_spare_back() {
             let timeout = log.rt().sleep(Duration::from_micros(seed * 100));
             drop(futures_util::future::select(Box::pin(log.free_before(Offset(3))), timeout).await);
             machine.disk().set_capacity(None);
+            log.rt().sleep(Duration::from_secs(1)).await;
+            assert_eq!(log.start_offset(), Offset(3), "seed {seed}");
             assert_eq!(append(&log).await, Offset(7), "seed {seed}");
         });
     }
