@@ -45,7 +45,7 @@ fn a_group_with_a_lost_sector_is_a_torn_write() {
 
 #[test]
 fn a_snapshot_that_was_replacing_the_log_is_the_copy() {
-    let snapshot = crate::support::snapshots::snapshot_file(id(20, 3), None, 0);
+    let snapshot = crate::support::snapshots::snapshot_file(id(20, 3), None, 1);
     // The old log is shorter than the snapshot, or longer and of an old leader.
     for end in [11, 30] {
         let machine = machine(Latency::None);

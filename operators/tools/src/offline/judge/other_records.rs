@@ -21,7 +21,7 @@ pub(crate) const OTHER_RECORDS: &str = "the checksums are right, but the records
 /// The program's open removes a torn write, so it comes before a backup.
 const WITH_ITS_PROGRAM: &str = "`kraftlog repair` does not change a log whose records are not Kafka's. Keep a copy of the \
     directory, and open it with its program, which recovers from a crash. If the program cannot read it, give the program a \
-    backup in a new directory. But a node of a Raft quorum must not return to an older vote: remove it from its quorum, and add \
+    backup in a new directory. But a node of a Raft quorum must not return to an older vote: take it out of its quorum, and add \
     one with a new directory";
 
 /// What the data records of a log and of its snapshots are. The zero checkpoint does not count.
