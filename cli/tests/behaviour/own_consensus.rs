@@ -200,7 +200,8 @@ fn its_damage_is_found_and_a_backup_is_not_called_sound() {
     let segment = format!("{PART}/00000000000000000001.log");
     let snapshot_file = format!("{PART}/00000000000000000004-0000000002.checkpoint");
     let first_snapshot = format!("{PART}/00000000000000000001-0000000000.checkpoint");
-    let damages: [(&str, i32, &dyn Fn(&Place)); 6] = [
+    type Damage<'a> = &'a dyn Fn(&Place);
+    let damages: [(&str, i32, Damage<'_>); 6] = [
         ("CorruptBatch", 5, &|place| flip(place, &segment, place.read(&segment).len() - 3)),
         ("LostRecords", 5, &|place| drop(place.write(&segment, &place.read(&segment)[..75]))),
         ("SnapshotInvalid", 1, &|place| flip(place, &snapshot_file, 2000)),
