@@ -4,7 +4,7 @@
 //!
 //! A kill loses what a node has not written, but not what it has not synced. The engine's own tests cut the power.
 
-use kraftlog::LogConfig;
+use kraftlog::{LogConfig, MetadataLog, bare_log::MetadataDir, io::BackendChoice};
 use kraftlog_openraft::network::Client;
 use kraftlog_openraft::start_node;
 use kraftlog_openraft::state_machine::{Pairs, Set};
@@ -263,6 +263,12 @@ async fn test() -> Outcome {
         );
     }
     cluster.kill(&[0, 1, 2])?;
+
+    // A kill leaves preallocated zeros, at which Kafka's DumpLogSegments stops with an error. A close removes them.
+    for id in 0..3 {
+        let dir = MetadataDir::open(&root.join(format!("node-{id}")), BackendChoice::Auto).await?;
+        MetadataLog::open(dir, LogConfig::for_own_records()).await?.0.close().await?;
+    }
 
     println!("each node has all {} acknowledged writes", acknowledged.len());
     let kills = leaders + followers + 3 * all;
