@@ -283,7 +283,7 @@ impl Node {
     /// See [`MetadataLog::open`].
     ///
     /// # Panics
-    /// On the thread of the log's [`LocalExecutor`](kraftlog_io::LocalExecutor), and in code that the log calls.
+    /// On the thread of the log's [`LocalExecutor`], and in code that the log calls.
     pub fn open_log_blocking(&self) -> Result<(MetadataLog, OpenReport), OpenError> {
         MetadataLog::open_blocking(self.metadata_dir(), self.log_config())
     }
