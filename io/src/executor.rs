@@ -42,7 +42,7 @@ impl Wake for Parker {
 }
 
 /// Runs a future to its end on the calling thread. For a future of kraftlog, that also works inside a task, because a log has threads of its own. The other
-/// tasks of this thread wait meanwhile. So do not block behind one of them: it may be first in line for space in a full queue, or for the image of a leader.
+/// tasks of this thread wait meanwhile.
 ///
 /// # Panics
 /// If the future is not ready, and could wait for this thread: on that of a [`LocalExecutor`](crate::LocalExecutor), and in code
@@ -92,24 +92,30 @@ fn run<F: Future>(future: F, before_park: impl Fn()) -> F::Output {
 /// One call of [`run`]. If its future makes another one, that must take neither its wake-up nor its time limit.
 struct Running {
     parker: Arc<Parker>,
-    is_nested: bool,
     outer_time_max: Option<Duration>,
 }
 
 impl Running {
     fn begin() -> Running {
-        let is_nested = IS_RUNNING.replace(true);
+        let is_nested = DEPTH.replace(DEPTH.get() + 1) > 0;
         // While a thread ends, the destructor of a thread-local value may call this after that of `PARKER`.
         let usual = PARKER.try_with(Arc::clone).ok().filter(|_| !is_nested);
-        Running { parker: usual.unwrap_or_else(Parker::new), is_nested, outer_time_max: PARK_TIME_MAX.take() }
+        Running { parker: usual.unwrap_or_else(Parker::new), outer_time_max: PARK_TIME_MAX.take() }
     }
 }
 
 impl Drop for Running {
     fn drop(&mut self) {
-        IS_RUNNING.set(self.is_nested);
+        DEPTH.set(DEPTH.get() - 1);
         PARK_TIME_MAX.set(self.outer_time_max);
     }
+}
+
+/// The number of blocking calls that this thread is in. It runs no future of a lower depth until the innermost one returns.
+#[doc(hidden)]
+#[inline]
+pub fn blocking_depth() -> usize {
+    DEPTH.get()
 }
 
 /// If `waker` is that of the [`block_on`] on this thread, its future is polled again after `time` at the latest. False for any other waker.
@@ -126,7 +132,7 @@ thread_local! {
     static PARKER: Arc<Parker> = Parker::new();
     /// The longest time that this thread may park after the current poll.
     static PARK_TIME_MAX: Cell<Option<Duration>> = const { Cell::new(None) };
-    static IS_RUNNING: Cell<bool> = const { Cell::new(false) };
+    static DEPTH: Cell<usize> = const { Cell::new(0) };
     static INSIDE: Cell<bool> = const { Cell::new(false) };
 }
 

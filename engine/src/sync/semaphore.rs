@@ -2,8 +2,12 @@
 //!
 //! Waiting callers are served in the order of their calls. A request above the limit is granted when nothing else is taken,
 //! so that it does not wait for ever. After the close, each request gets an empty permit at once: a closed queue refuses its append.
+//!
+//! A blocking call stops the other tasks of its thread, so it must not wait until one of them has taken its turn. Each
+//! [depth](blocking_depth) has its own line. The first one of a line waits for an earlier one of another line only while that does not fit.
 
 use crate::sync::Mutex;
+use kraftlog_io::rt::blocking_depth;
 use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -21,7 +25,8 @@ struct State {
     used: usize,
     is_closed: bool,
     next_id: u64,
-    waiting: VecDeque<Waiting>,
+    /// For each depth, sorted by id.
+    lines: Vec<VecDeque<Waiting>>,
 }
 
 #[derive(Debug)]
@@ -55,12 +60,12 @@ impl Semaphore {
 
     /// Ends all waits, whatever permits are left.
     pub(crate) fn close(&self) {
-        let waiting = {
+        let lines = {
             let mut state = self.state.lock();
             state.is_closed = true;
-            std::mem::take(&mut state.waiting)
+            std::mem::take(&mut state.lines)
         };
-        waiting.into_iter().for_each(|waiting| waiting.waker.wake());
+        lines.into_iter().flatten().for_each(|waiting| waiting.waker.wake());
     }
 
     fn fits(&self, state: &State, bytes: usize) -> bool {
@@ -88,7 +93,7 @@ impl Semaphore {
         if state.is_closed {
             return Some(Permit { semaphore: Arc::clone(self), bytes: 0 });
         }
-        if !state.waiting.is_empty() || !fits(&state) {
+        if state.fronts().next().is_some() || !fits(&state) {
             return None;
         }
         state.used += bytes;
@@ -100,11 +105,11 @@ impl Semaphore {
     /// # Cancel safety
     /// Dropping the future takes nothing.
     pub(crate) async fn take(self: &Arc<Semaphore>, bytes: usize) -> Permit {
-        Turn { semaphore: self, id: None }.take(bytes).await
+        Turn { semaphore: self, place: None }.take(bytes).await
     }
 
     /// For a caller that learns its number of bytes only when it has allocated them. Calls `build` when no earlier caller waits, and
-    /// then waits for the bytes of its result. So only the first caller in the line has such memory.
+    /// then waits for the bytes of its result. So only the first caller in a line has such memory.
     ///
     /// # Cancel safety
     /// Dropping the future takes nothing.
@@ -113,7 +118,7 @@ impl Semaphore {
         self: &Arc<Semaphore>,
         build: impl FnOnce() -> Result<T, E>,
     ) -> Result<(T, Permit), E> {
-        let mut turn = Turn { semaphore: self, id: None };
+        let mut turn = Turn { semaphore: self, place: None };
         poll_fn(|context| turn.poll(None, context)).await;
 
         let built = build()?;
@@ -128,20 +133,29 @@ impl Semaphore {
         self.wake_next(&state);
     }
 
+    /// True if the first caller of a line, with this id, need not wait.
+    fn is_due(&self, state: &State, id: u64, bytes: Option<usize>) -> bool {
+        let fits = |bytes: Option<usize>| bytes.is_none_or(|bytes| self.fits(state, bytes));
+        fits(bytes) && state.fronts().all(|front| front.id >= id || fits(front.bytes))
+    }
+
     fn wake_next(&self, state: &State) {
-        if let Some(front) = state.waiting.front()
-            && front.bytes.is_none_or(|bytes| self.fits(state, bytes))
-        {
-            front.waker.wake_by_ref();
-        }
+        let due = state.fronts().filter(|front| self.is_due(state, front.id, front.bytes));
+        due.for_each(|front| front.waker.wake_by_ref());
     }
 }
 
-/// The place of a caller in the line. Its drop wakes the next one.
+/// The place of a caller in its line. Its drop wakes the next one.
 struct Turn<'a> {
     semaphore: &'a Arc<Semaphore>,
     /// `None` if it has not waited.
-    id: Option<u64>,
+    place: Option<Place>,
+}
+
+#[derive(Clone, Copy)]
+struct Place {
+    depth: usize,
+    id: u64,
 }
 
 impl Turn<'_> {
@@ -160,22 +174,23 @@ impl Turn<'_> {
             return Poll::Ready(0);
         }
 
-        let is_first = state.waiting.front().is_none_or(|front| Some(front.id) == self.id);
-        if is_first && bytes.is_none_or(|bytes| self.semaphore.fits(&state, bytes)) {
+        let place = Place { depth: blocking_depth(), id: self.place.map_or(state.next_id, |place| place.id) };
+        if let Some(old) = self.place.filter(|old| old.depth != place.depth) {
+            state.leave(old);
+            self.semaphore.wake_next(&state);
+        }
+
+        let front = state.lines.get(place.depth).and_then(VecDeque::front);
+        if front.is_none_or(|front| front.id >= place.id) && self.semaphore.is_due(&state, place.id, bytes) {
             let bytes = bytes.unwrap_or(0);
             state.used += bytes;
             return Poll::Ready(bytes);
         }
 
-        let id = *self.id.get_or_insert_with(|| {
+        if self.place.replace(place).is_none() {
             state.next_id += 1;
-            state.next_id
-        });
-        let waiting = Waiting { id, bytes, waker: context.waker().clone() };
-        match state.position_of(id) {
-            Ok(at) => state.waiting[at] = waiting,
-            Err(_) => state.waiting.push_back(waiting),
         }
+        state.join(place.depth, Waiting { id: place.id, bytes, waker: context.waker().clone() });
         Poll::Pending
     }
 }
@@ -183,18 +198,33 @@ impl Turn<'_> {
 impl Drop for Turn<'_> {
     #[inline]
     fn drop(&mut self) {
-        let Some(id) = self.id else { return };
+        let Some(place) = self.place else { return };
         let mut state = self.semaphore.state.lock();
-        if let Ok(at) = state.position_of(id) {
-            state.waiting.remove(at);
-        }
+        state.leave(place);
         self.semaphore.wake_next(&state);
     }
 }
 
 impl State {
-    fn position_of(&self, id: u64) -> Result<usize, usize> {
-        self.waiting.binary_search_by_key(&id, |waiting| waiting.id)
+    fn fronts(&self) -> impl Iterator<Item = &Waiting> {
+        self.lines.iter().filter_map(VecDeque::front)
+    }
+
+    fn join(&mut self, depth: usize, waiting: Waiting) {
+        self.lines.resize_with(self.lines.len().max(depth + 1), VecDeque::new);
+        let line = &mut self.lines[depth];
+        match line.binary_search_by_key(&waiting.id, |other| other.id) {
+            Ok(at) => line[at] = waiting,
+            Err(at) => line.insert(at, waiting),
+        }
+    }
+
+    fn leave(&mut self, place: Place) {
+        if let Some(line) = self.lines.get_mut(place.depth)
+            && let Ok(at) = line.binary_search_by_key(&place.id, |waiting| waiting.id)
+        {
+            line.remove(at);
+        }
     }
 }
 
@@ -236,6 +266,8 @@ impl Drop for Permit {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use futures_util::FutureExt;
+    use kraftlog_io::rt::block_on;
 
     #[test]
     fn a_request_that_does_not_fit_waits_until_bytes_are_given_back() {
@@ -247,5 +279,19 @@ mod tests {
         assert!(semaphore.try_take(1).is_none());
         drop(whole);
         assert_eq!(semaphore.used(), 0);
+    }
+
+    #[test]
+    fn a_blocking_call_passes_an_earlier_task_only_if_that_could_take_its_bytes() {
+        let semaphore = Arc::new(Semaphore::new(100));
+        let taken = semaphore.try_take(80).expect("fits");
+        let mut of_task = Box::pin(semaphore.take(50));
+        assert!(of_task.as_mut().now_or_never().is_none());
+
+        let passes = || block_on(async { semaphore.take(10).now_or_never().is_some() });
+        assert!(!passes());
+        drop(taken);
+        assert!(passes());
+        assert!(semaphore.take(10).now_or_never().is_none());
     }
 }

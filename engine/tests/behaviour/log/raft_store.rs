@@ -2,10 +2,11 @@
 
 use crate::support::sim_node::{machine, try_open};
 use crate::support::{NO_OP, Place, wait};
+use futures_util::FutureExt;
 use kraftlog::bare_log::{AppendError, Isolation, MetadataDir, OpenError};
 use kraftlog::codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog::io::{BackendChoice, rt::block_on};
-use kraftlog::snapshot::{SnapshotError, SnapshotReader};
+use kraftlog::snapshot::{SnapshotError, SnapshotFault, SnapshotReader};
 use kraftlog::{EngineError, Epoch, ErrorKind, LogConfig, MetadataLog, NodeId, Offset, SnapshotId};
 use kraftlog_io::sim::{Latency, Machine};
 use std::path::Path;
@@ -158,6 +159,34 @@ fn a_snapshot_takes_a_record_above_8_mib() {
 }
 
 #[test]
+fn a_reader_finds_a_wrong_bit_in_a_stream_of_own_bytes() {
+    let folder = tempfile::tempdir().unwrap();
+    let log = try_open_real(folder.path()).unwrap();
+    block_on(async {
+        append(&log, 0, &[1]).await.unwrap();
+        let mut writer = log.create_snapshot(log.update_high_watermark(Offset(1))).await.unwrap();
+        writer.write_all(&vec![7; 4 << 20]).await.unwrap();
+        let id = writer.freeze().await.unwrap().id;
+
+        let (path, mut bytes) = (log.snapshot_path(id), std::fs::read(log.snapshot_path(id)).unwrap());
+        bytes[3 << 19] ^= 1;
+        std::fs::remove_file(&path).unwrap();
+        std::fs::write(&path, bytes).unwrap();
+
+        let mut reader = log.open_snapshot(id).await.unwrap();
+        assert_eq!(reader.next_bytes().await.unwrap().unwrap().len(), 1 << 20);
+        for _ in 0..2 {
+            let error = reader.next_bytes().await.err();
+            assert!(matches!(
+                error,
+                Some(SnapshotError::Invalid { fault: SnapshotFault::BadCrc { .. }, .. })
+            ));
+        }
+        assert_eq!(log.latest_snapshot(), None);
+    });
+}
+
+#[test]
 fn open_refuses_a_directory_that_has_lost_the_vote_or_the_whole_log() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("__cluster_metadata-0/kraftlog.own-state");
@@ -259,8 +288,30 @@ fn a_blocking_removal_does_not_wait_for_a_task_that_cannot_run() {
     block_on(append(&log, 0, &[1, 1, 1])).unwrap();
 
     let mut of_other_task = Box::pin(log.free_before(log.update_high_watermark(Offset(1))));
-    let _ = futures_util::FutureExt::now_or_never(&mut of_other_task);
+    let _ = FutureExt::now_or_never(&mut of_other_task);
     assert_eq!(block_on(log.start_at(SnapshotId::new(9, 1))).unwrap(), Offset(9));
+}
+
+#[test]
+fn a_blocking_append_does_not_wait_behind_a_task_that_cannot_run() {
+    let (folder, mut config) = (tempfile::tempdir().unwrap(), LogConfig::for_own_records());
+    config.queue_bytes_max = 1;
+    let (log, _) = block_on(MetadataLog::open_alone(folder.path(), config)).unwrap();
+    let append = || Box::pin(log.append_records_when_possible(log.last_epoch(), ["x"]));
+    let first_in_line = || {
+        let waits = |mut append: _| FutureExt::now_or_never(&mut append).is_none().then_some(append);
+        std::iter::repeat_with(append).find_map(waits).unwrap()
+    };
+
+    let of_task = first_in_line();
+    let before = block_on(append()).unwrap();
+    // A task of `block_on` makes a blocking call.
+    block_on(async {
+        let _of_task = first_in_line();
+        log.append_records_and_wait(log.last_epoch(), ["x"]).unwrap();
+        block_on(append()).unwrap().durable().await.unwrap();
+    });
+    assert!(block_on(of_task).unwrap().offsets().start() > before.offsets().end());
 }
 
 #[test]
