@@ -367,7 +367,9 @@ pub(super) fn is_passed_by_replay(finding: &Finding) -> bool {
 
 /// A restore writes the voters and the vote, so it must know their form.
 fn refuse_if_not_continued(Directory { report, details, .. }: &Directory) -> Result<(), CopyError> {
-    if let Some(note) = &details.own_records {
+    // A log without any record may as well be that of a node.
+    let is_empty = report.log.as_ref().is_none_or(|log| log.end == Offset::ZERO);
+    if let Some(note) = details.own_records.as_ref().filter(|_| !is_empty) {
         return Err(CopyError::NotUnderstood(Box::new(note.clone())));
     }
     let newer_quorum = report.not_understood().find(|limit| limit.kind == Kind::UnsupportedKRaftVersion);

@@ -65,6 +65,15 @@ fn a_snapshot_that_was_replacing_the_log_is_the_copy() {
     }
 }
 
+/// A restore passes over an empty copy, but refuses the log of another program.
+#[test]
+fn a_new_log_without_identity_and_vote_is_an_empty_copy() {
+    let machine = machine(Latency::None);
+    machine.block_on(machine.block_on(open(&machine)).close()).unwrap();
+    let refusal = read(&machine).unwrap_err();
+    assert!(matches!(refusal, CopyError::Empty { .. }), "{refusal}");
+}
+
 /// Reads a closed log of ten batches after a change of its segment.
 fn read_changed(change: impl FnOnce(&mut Vec<u8>)) -> Result<LogCopy, CopyError> {
     let machine = machine(Latency::None);
