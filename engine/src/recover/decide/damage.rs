@@ -104,14 +104,17 @@ impl Damage<'_> {
             _ => 1,
         };
         let (next, epoch) = (self.position + skipped, self.gathered.last_epoch);
-        Ok(
-            match after_bad_batch::find_valid_batches(self.file, self.file_len, next, expected, epoch).await?
-            {
-                AfterBadBatch::Nothing if may_be_torn => Verdict::TornWrite,
-                AfterBadBatch::Nothing | AfterBadBatch::Unknown => Verdict::Corrupt(None),
-                AfterBadBatch::Valid(valid) => Verdict::Corrupt(Some(valid_after(valid, valid.position))),
-            },
-        )
+        // After a kill, megabytes of reserved zeros follow.
+        let after = if next < data_end.last_byte {
+            after_bad_batch::find_valid_batches(self.file, self.file_len, next, expected, epoch).await?
+        } else {
+            AfterBadBatch::Nothing
+        };
+        Ok(match after {
+            AfterBadBatch::Nothing if may_be_torn => Verdict::TornWrite,
+            AfterBadBatch::Nothing | AfterBadBatch::Unknown => Verdict::Corrupt(None),
+            AfterBadBatch::Valid(valid) => Verdict::Corrupt(Some(valid_after(valid, valid.position))),
+        })
     }
 
     fn last_write(&self, announcing: Option<&State>) -> LastWrite {
