@@ -5,6 +5,7 @@
 
 pub(crate) mod active_segment;
 pub(crate) mod batch_start;
+pub(crate) mod crc;
 pub(crate) mod dir;
 mod dir_lock;
 pub(crate) mod foreign_change;

@@ -53,11 +53,10 @@ impl MetadataLog {
         let build = || Entries::build(&shared.config, first, self.now_ms(), entries);
         let (entries, permit) = shared.budget.build_and_take(build).await?;
 
-        let may_begin_anywhere = shared.config.has_own_records && !shared.config.is_alone;
         // After a failure, the entries before `first` are missing.
         let is_new =
             || shared.log_queue.with(|order, _| order.next == Offset::ZERO && order.failure.is_none());
-        if may_begin_anywhere && first > Offset::ZERO && is_new() {
+        if shared.config.is_raft_store() && first > Offset::ZERO && is_new() {
             Box::pin(self.start_at(SnapshotId { end_offset: first, epoch: Epoch::ZERO })).await?;
         }
 

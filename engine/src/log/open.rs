@@ -65,10 +65,9 @@ impl MetadataLog {
         let (log, report) = opened.map(|(open, report)| (MetadataLog::new(open, in_use), report))?;
 
         // A removal could not store its start, and has removed the snapshot at the old one. A Raft needs the epoch before the start.
-        if has_own_records
+        if log.shared().config.is_raft_store()
             && log.start_offset() > Offset::ZERO
             && let Some(id) = log.earliest_snapshot().filter(|id| id.end_offset > log.start_offset())
-            && !log.shared().config.is_alone
         {
             let _ = log.delete_before(id).await;
         }

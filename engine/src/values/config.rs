@@ -195,6 +195,11 @@ impl LogConfig {
         }
     }
 
+    /// True if a Raft of the program decides where the log begins.
+    pub(crate) fn is_raft_store(&self) -> bool {
+        self.has_own_records && !self.is_alone
+    }
+
     /// Checks all options against their limits.
     pub(crate) fn check(&self) -> Result<(), OpenError> {
         let bytes_max = SEGMENT_BYTES_MAX;

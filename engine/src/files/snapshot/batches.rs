@@ -5,12 +5,12 @@
 //! Several batches can be in memory: the one that is read, those that wait for the caller, and those that the caller keeps. The memory
 //! of a large batch is used again after the caller has dropped it.
 
+use crate::files::crc::crc_in_pieces;
 use crate::files::snapshot::complete::{BatchScan, FRONT_BYTES, SnapshotSummary, Step, check_crc};
 use crate::values::snapshot::fault::SnapshotFault;
 use crate::values::snapshot::head::SnapshotHead;
 use bytes::{Bytes, BytesMut};
 use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batch, BatchHeader, CRC_FROM, Records};
-use kraftlog_codecs::crc;
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::metadata::examine;
 use kraftlog_codecs::secrets::Length;
@@ -197,12 +197,7 @@ pub(crate) async fn check_if_large(
         return Ok(Ok(()));
     }
 
-    let (mut buf, mut sum) = (BytesMut::new(), 0);
-    for from in (CRC_FROM..header.size()).step_by(READ_BYTES) {
-        buf.clear();
-        buf = file.read_at(position + from as u64, READ_BYTES.min(header.size() - from), buf).await?;
-        sum = crc::extend(sum, &buf);
-    }
+    let sum = crc_in_pieces(file, position + CRC_FROM as u64..position + header.size() as u64).await?;
     Ok(check_crc(header, position, sum))
 }
 

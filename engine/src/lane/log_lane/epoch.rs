@@ -65,7 +65,7 @@ impl LogLane {
             epochs
         });
         let text = epochs_file::format(epochs.entries());
-        match self.replace_or_free(names::LEADER_EPOCH_CHECKPOINT, &text).await {
+        match self.replace_or_free(names::LEADER_EPOCH_CHECKPOINT, text.as_bytes()).await {
             Ok(()) => self.epochs_on_disk = epochs.last(),
             // Nobody else learns of this epoch, so the file can wait until the first append completes the spare file.
             Err(cause) if self.shared.config.is_alone && self.is_full(&cause) => {

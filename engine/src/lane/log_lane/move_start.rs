@@ -63,17 +63,8 @@ impl LogLane {
     async fn record_start(&mut self) {
         // Until it is replaced.
         self.epochs_on_disk = None;
-        if !self.write_start().await.is_err_and(|cause| cause.kind() == IoErrorKind::NoSpace) {
-            return;
-        }
-
-        let borrows = self.has_spare();
-        let freed = if borrows { self.lend_spare().await } else { self.free_space().await };
-        if freed.is_ok() {
-            let _ = self.write_start().await;
-        }
-        if borrows {
-            self.take_spare_back().await;
+        if self.write_start().await.is_err_and(|cause| cause.kind() == IoErrorKind::NoSpace) {
+            let _ = self.with_all_space(async |lane| lane.write_start().await).await;
         }
     }
 

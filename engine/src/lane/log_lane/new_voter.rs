@@ -29,7 +29,7 @@ impl LogLane {
     async fn change_mark(&mut self, mark: Option<Forgotten>) -> Result<(), IoError> {
         self.fence_if_segment_changed().await?;
         if let Some(forgotten) = mark {
-            return self.replace_or_free(NEW_VOTER_FILE, forgotten.text()).await;
+            return self.replace_or_free(NEW_VOTER_FILE, forgotten.text().as_bytes()).await;
         }
 
         self.fence_if_other_dir().await?;

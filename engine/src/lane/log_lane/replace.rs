@@ -186,7 +186,7 @@ impl LogLane {
     /// Replaces `kraftlog.state` by one with the intent.
     async fn write_intent(&mut self, id: SnapshotId) -> Result<(), IoError> {
         let state = self.state(false, |_, state| state.intent = Some(id));
-        self.replace_or_free(STATE_FILE, &state).await?;
+        self.replace_or_free(STATE_FILE, state.as_bytes()).await?;
         // The next append replaces the file first, whatever happens now: an intent that stays could hide lost records.
         self.state_file.announced.withdraw();
         Ok(())

@@ -129,24 +129,10 @@ impl LogLane {
 
     /// As [`replace`](LogLane::replace), for a file without which an operation cannot go on: on a full disk, frees space and tries
     /// again. Not for the middle of a change of the active segment.
-    pub(crate) async fn replace_or_free(
-        &mut self,
-        name: &str,
-        content: &(impl AsRef<[u8]> + Sync + ?Sized),
-    ) -> Result<(), IoError> {
-        match self.replace(name, content.as_ref()).await {
-            Err(cause) if self.is_full(&cause) && self.has_spare() => {
-                let replaced = match self.lend_spare().await {
-                    Ok(()) => self.replace(name, content.as_ref()).await,
-                    not_lent => not_lent,
-                };
-                // The operation is not over, so the other small files must wait.
-                let _ = self.fill_spare().await;
-                replaced
-            }
+    pub(crate) async fn replace_or_free(&mut self, name: &str, content: &[u8]) -> Result<(), IoError> {
+        match self.replace(name, content).await {
             Err(cause) if self.is_full(&cause) => {
-                self.free_space().await?;
-                self.replace(name, content.as_ref()).await
+                self.with_all_space(async |lane| lane.replace(name, content).await).await
             }
             replaced => replaced,
         }

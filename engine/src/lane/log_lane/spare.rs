@@ -47,7 +47,7 @@ impl LogLane {
     }
 
     /// Frees all space that the log can do without. No append takes it before [`take_spare_back`](LogLane::take_spare_back).
-    pub(crate) async fn lend_spare(&mut self) -> Result<(), IoError> {
+    async fn lend_spare(&mut self) -> Result<(), IoError> {
         self.spare = Spare::Lent;
         self.free_space().await?;
 
@@ -56,19 +56,30 @@ impl LogLane {
     }
 
     /// Takes as much space as there is, before another program does. The next append takes the rest, or gets the error.
-    pub(crate) async fn take_spare_back(&mut self) {
+    async fn take_spare_back(&mut self) {
         if matches!(self.spare, Spare::Short | Spare::Lent) && self.shared.fenced().is_none() {
             let _ = self.complete_spare().await;
         }
     }
 
-    /// False if the log keeps none, or has lent it.
-    pub(crate) fn has_spare(&self) -> bool {
-        matches!(self.spare, Spare::Short | Spare::Complete)
+    /// Frees space for a step that has found the disk full: also that of the spare file, if the log keeps one and has not lent it.
+    pub(crate) async fn with_all_space(
+        &mut self,
+        step: impl AsyncFnOnce(&mut LogLane) -> Result<(), IoError>,
+    ) -> Result<(), IoError> {
+        let borrows = matches!(self.spare, Spare::Short | Spare::Complete);
+        let freed = if borrows { self.lend_spare().await } else { self.free_space().await };
+        let done = if freed.is_ok() { step(self).await } else { freed };
+
+        if borrows {
+            // The operation may not be over, so the other small files must wait.
+            let _ = self.fill_spare().await;
+        }
+        done
     }
 
     /// Takes the space back. The next append still checks it.
-    pub(crate) async fn fill_spare(&mut self) -> Result<(), IoError> {
+    async fn fill_spare(&mut self) -> Result<(), IoError> {
         self.spare = Spare::Short;
         if let Some(fenced) = self.shared.fenced() {
             return Err(fenced.cause.clone());

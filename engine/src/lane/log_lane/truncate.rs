@@ -133,7 +133,7 @@ impl LogLane {
         self.has_removed_epochs = true;
         self.state_file.announced.withdraw();
         let state = self.state(false, |log_state, state| log_state.truncate_state(state, to));
-        if let Err(cause) = self.replace_or_free(STATE_FILE, &state).await {
+        if let Err(cause) = self.replace_or_free(STATE_FILE, state.as_bytes()).await {
             self.shared.log_state.change_quietly(|log_state| log_state.keep_end());
             return Err(self.not_truncated(cause));
         }

@@ -138,7 +138,7 @@ impl LogLane {
             return Err(ElectionError::OtherCluster { given: cluster_id.clone(), own: own.to_owned() });
         }
         self.fence_if_other_vote().await.map_err(|cause| self.vote_failed(cause))?;
-        let replaced = self.replace_or_free(names::QUORUM_STATE, &state.format()).await;
+        let replaced = self.replace_or_free(names::QUORUM_STATE, state.format().as_bytes()).await;
         replaced.map_err(|cause| self.vote_failed(cause))?;
         tracing::info!(target: target!(), node = self.shared.node(), epoch = state.leader_epoch, leader = ?state.leader_id, "quorum-state replaced");
         self.vote.recorded(state.clone());

@@ -3,17 +3,14 @@
 //! The caller checks the CRC. A very large batch is also checked here, in pieces, before memory is allocated
 //! for it: a damaged header in a sparse file can claim gigabytes that the disk does not have.
 
+use crate::files::crc::crc_in_pieces;
 use bytes::BytesMut;
 use kraftlog_codecs::batch::{BatchHeader, CRC_FROM, HEADER_BYTES};
-use kraftlog_codecs::crc;
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_io::{File, IoError};
-use std::ops::Range;
 
 /// Batches of up to 16 MiB are read before their CRC is checked. Kafka writes at most 8 MiB.
 const UNCHECKED_BYTES_MAX: usize = 16 << 20;
-/// Bytes read at once to check a larger batch.
-const PIECE_BYTES: u64 = 1 << 20;
 
 /// The CRC in a batch header, and the CRC of its bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -99,22 +96,4 @@ impl BatchReader {
         self.position += header.size() as u64;
         let _ = self.buf.split_to(header.size());
     }
-}
-
-/// The CRC of a part of a batch. Holes count as zeros and are not read.
-async fn crc_in_pieces(file: &dyn File, range: Range<u64>) -> Result<u32, IoError> {
-    let to_usize = |len| usize::try_from(len).unwrap_or(usize::MAX);
-    let (mut at, mut crc, mut buf) = (range.start, 0, BytesMut::new());
-    while at < range.end {
-        let data = file.next_data(at).await?.unwrap_or(range.end..range.end);
-        let start = data.start.clamp(at, range.end);
-        crc = crc::extend_zeros(crc, to_usize(start - at));
-        at = data.end.clamp(start + 1, start + PIECE_BYTES).min(range.end);
-        if start < at {
-            buf.clear();
-            buf = file.read_at(start, to_usize(at - start), buf).await?;
-            crc = crc::extend(crc, &buf);
-        }
-    }
-    Ok(crc)
 }

@@ -157,19 +157,7 @@ async fn check_log(
     log.records.add_snapshots(std::mem::take(&mut read.records));
     let is_of_node = report.cluster_id.is_some() || found.vote().is_some();
     report.has_other_records = log.records.are_of_other_program(is_of_node);
-    let is_of_program = program::is_of_program(job, found, &log.records, &read, report).await?;
-    let own_records = (is_of_program && log.records.take_for_own()).then(|| program::note(job));
-    if is_of_program {
-        program::excuse_identity(job, report).await?;
-    }
-    if let Some(note) = &own_records {
-        report.has_other_records = true;
-        report.findings.retain(|finding| !other_records::is_about_values(finding));
-        report.notes.retain(|note| !other_records::is_about_values(note));
-        report.add(note.clone());
-        read.accept_any_values();
-    }
-    read.report(job, is_of_program, report);
+    let own_records = program::judge(job, found, &mut log.records, &mut read, report).await?;
 
     let Snapshots { inspected: snapshots, misplaced, .. } = read;
     let cannot_continue = newer_quorum.or(log.records.migration_refusal());

@@ -3,7 +3,7 @@
 //! The rules of an open judge its bytes. What an open does not ask for is a note.
 
 use super::no_log::has_partitions;
-use super::other_records::lacks_identity;
+use super::other_records::{is_about_values, lacks_identity};
 use super::records::Records;
 use super::snapshots::Snapshots;
 use crate::offline::finding::Finding;
@@ -18,9 +18,36 @@ use kraftlog_io::IoError;
 const OF_PROGRAM: &str = "the records are not Kafka's, so only that program can check what they say. To get the directory back from \
     a backup, unpack the archive with `tar`";
 
+/// Reports the snapshots, and makes notes of what the log of a program may lack. If it has records of its own, returns the one note that
+/// stands for all of them.
+pub(super) async fn judge(
+    job: Job<'_>,
+    found: &LogFiles,
+    records: &mut Records,
+    snapshots: &mut Snapshots,
+    report: &mut NodeReport,
+) -> Result<Option<Finding>, IoError> {
+    if !is_of_program(job, found, records, snapshots, report).await? {
+        snapshots.report(job, false, report);
+        return Ok(None);
+    }
+
+    excuse_identity(job, report).await?;
+    let own_records = records.take_for_own().then(|| note(job));
+    if let Some(note) = &own_records {
+        report.has_other_records = true;
+        report.findings.retain(|finding| !is_about_values(finding));
+        report.notes.retain(|note| !is_about_values(note));
+        report.add(note.clone());
+        snapshots.accept_any_values();
+    }
+    snapshots.report(job, true, report);
+    Ok(own_records)
+}
+
 /// True if a program with a consensus of its own, or without one, has written the log. A KRaft node that has lost files never looks like
 /// this. The report has the identity and `has_other_records`.
-pub(super) async fn is_of_program(
+async fn is_of_program(
     job: Job<'_>,
     found: &LogFiles,
     records: &Records,
@@ -48,7 +75,7 @@ pub(super) async fn is_of_program(
 }
 
 /// Makes a note of the missing `meta.properties` of a program's log.
-pub(super) async fn excuse_identity(job: Job<'_>, report: &mut NodeReport) -> Result<(), IoError> {
+async fn excuse_identity(job: Job<'_>, report: &mut NodeReport) -> Result<(), IoError> {
     let path = job.place.home.join(names::META_PROPERTIES);
     report.needs_no_identity = job.disk.stat(&path).await?.is_none();
 
@@ -64,8 +91,7 @@ pub(super) async fn excuse_identity(job: Job<'_>, report: &mut NodeReport) -> Re
     Ok(())
 }
 
-/// The one note that stands for all records of a program.
-pub(super) fn note(job: Job<'_>) -> Finding {
+fn note(job: Job<'_>) -> Finding {
     Finding::new(
         Kind::NotChecked,
         &job.place.part_dir,
