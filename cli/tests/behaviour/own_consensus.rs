@@ -196,6 +196,34 @@ fn a_log_that_is_alone_is_backed_up_while_it_runs() {
 }
 
 #[test]
+fn the_backups_of_one_log_without_identity_do_not_age_those_of_another() {
+    let place = Place::empty();
+    let now_ms = i64::try_from(std::time::UNIX_EPOCH.elapsed().unwrap().as_millis()).unwrap();
+    let back_up_daily = |dir: &str, days_ago: std::ops::Range<i64>| {
+        std::fs::create_dir(place.path(dir)).unwrap();
+        let log = open(&place, dir);
+        for days in days_ago.rev() {
+            let mut batch = Vec::new();
+            let mut builder =
+                BatchBuilder::new(&mut batch, BatchOptions::data(0, 1, now_ms - days * 86_400_000));
+            builder.append(None, dir.as_bytes()).unwrap();
+            builder.finish();
+            log.append_at(log.end_offset(), Epoch(1), batch).unwrap().durable_blocking().unwrap();
+
+            let keep: &[&str] = if days == 0 { &["--keep", "60h", "--keep-at-least", "1"] } else { &[] };
+            place.run(&[&["backup", dir, "--to", "store"], keep].concat()).expect(0, "");
+        }
+    };
+    back_up_daily("quiet", 6..10);
+    back_up_daily("busy", 0..6);
+
+    let files = |line: std::io::Result<std::fs::DirEntry>| line.unwrap().path().read_dir().unwrap().count();
+    let mut backups = Vec::from_iter(place.path("store").read_dir().unwrap().map(|line| files(line) / 2));
+    backups.sort();
+    assert_eq!(backups, [3, 4]);
+}
+
+#[test]
 fn its_damage_is_found_and_a_backup_is_not_called_sound() {
     let segment = format!("{PART}/00000000000000000001.log");
     let snapshot_file = format!("{PART}/00000000000000000004-0000000002.checkpoint");

@@ -26,7 +26,7 @@ const EPOCHS_KEPT: usize = 32;
 const TOPIC_IDS_KEPT: usize = 200;
 const CLUSTER_ID_BYTES_MAX: usize = 1 << 10;
 /// It stands for the cluster id of a program's log without `meta.properties`.
-const NO_CLUSTER: &str = "no-cluster";
+pub(crate) const NO_CLUSTER: &str = "no-cluster";
 
 pub(crate) struct Origin {
     disk: Arc<dyn Disk>,

@@ -22,6 +22,7 @@ use super::retention::{Retention, RetentionStop, Rule, StopCause};
 use crate::error::BackupError;
 use crate::line::Line;
 use crate::name::{BackupName, MANIFEST_SUFFIX, owner};
+use crate::origin::NO_CLUSTER;
 use crate::progress::OnProgress;
 use crate::store::Store;
 use kraftlog_core::ErrorKind;
@@ -86,8 +87,10 @@ impl Removal<'_> {
 
     /// The time of a line that has ended goes on with the backups of the current one, which are `later`.
     fn other_lines(&mut self, lines: Vec<&mut Line>, later: &[BackupName]) {
+        // Without an identity, another line may be that of another log.
+        let cluster = &self.rule.newest.cluster;
         for line in lines {
-            if line.backups.iter().all(|one| one.cluster != self.rule.newest.cluster) {
+            if cluster == NO_CLUSTER || line.backups.iter().all(|one| one.cluster != *cluster) {
                 continue;
             }
 
