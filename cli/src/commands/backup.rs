@@ -14,7 +14,7 @@ use crate::options::keep::Keep;
 use crate::options::source::{PickArgs, Purpose, Source};
 use crate::options::store::failure;
 use crate::views::backup::{
-    BackupView, finding_warnings, full_store_steps, missing_parent_warning, state_warning, store_warnings,
+    BackupView, archive_warnings, finding_warnings, full_store_steps, missing_parent_warning, store_warnings,
 };
 use clap::Args;
 use kraftlog_backup::{Archive, BackupOptions, Location, OnProgress, Store, Writer};
@@ -252,9 +252,7 @@ impl Job<'_> {
         place.save(name, &archive, progress).map_err(failure)?;
 
         let backup = BackupView::new(place.location().name_of(name), archive.name(), archive.bytes());
-        let mut warnings =
-            finding_warnings(archive.origin_findings(), archive.findings(), archive.not_understood());
-        warnings.extend(archive.lacks_state_before().map(state_warning));
+        let warnings = archive_warnings(&archive);
         Ok(Done {
             view: WrittenView { backup, warnings, removed: None },
             new_store: None,
@@ -285,8 +283,7 @@ fn to_stdout(source: &Source, options: &BackupOptions) -> Result<Exit, Failure> 
         Failure::new(Exit::IO, "IoError", format!("the backup on standard output is not complete: {error}"))
     })?;
 
-    let warnings = finding_warnings(archive.origin_findings(), archive.findings(), archive.not_understood());
-    for text in warnings.into_iter().chain(archive.lacks_state_before().map(state_warning)) {
+    for text in archive_warnings(&archive) {
         say(format_args!("warning: {text}"));
     }
     Ok(verdict(&archive))

@@ -7,7 +7,7 @@ use crate::base::quoting::{printable, quote, quote_path};
 use crate::options::source::lines::{mixed_line, time_jump};
 use indicatif::HumanBytes;
 use kraftlog_backup::{
-    Backup, BackupError, BackupName, Location, RetentionStop, StopCause, Store, Writer, Written,
+    Archive, Backup, BackupError, BackupName, Location, RetentionStop, StopCause, Store, Writer, Written,
 };
 use kraftlog_core::Offset;
 use kraftlog_tools::verify::Finding;
@@ -126,8 +126,15 @@ pub(crate) fn store_warnings(written: &Written, is_plain: bool) -> Vec<String> {
     all
 }
 
+/// For a backup that goes to no store.
+pub(crate) fn archive_warnings(archive: &Archive) -> Vec<String> {
+    let mut all = finding_warnings(archive.origin_findings(), archive.findings(), archive.not_understood());
+    all.extend(archive.lacks_state_before().map(state_warning));
+    all
+}
+
 /// For the log of a program that has freed its records.
-pub(crate) fn state_warning(start: Offset) -> String {
+fn state_warning(start: Offset) -> String {
     format!(
         "the state before offset {start} is not in this backup. If the program keeps a snapshot outside of its log, save that, too"
     )

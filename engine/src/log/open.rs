@@ -46,7 +46,7 @@ impl MetadataLog {
             }
             dir.inner().log_freed().await;
         };
-        let (rt, has_own_records) = (Arc::clone(dir.rt()), config.has_own_records);
+        let rt = Arc::clone(dir.rt());
         let mut opening = Opening(Arc::downgrade(&lease));
         let (answer, opened) = oneshot();
         let lane_dir = dir.path().to_path_buf();
@@ -56,12 +56,8 @@ impl MetadataLog {
             &lane_dir,
             Box::new(move |disk| recover_and_serve(disk, dir, lease, config, answer)),
         )?;
-        let mut opened = opened.into_answer().await.unwrap_or(Err(OpenError::LaneGone));
+        let opened = opened.into_answer().await.unwrap_or(Err(OpenError::LaneGone));
         opening.0 = Weak::new();
-        if let Err(OpenError::LogVanished { is_of_node, .. }) = &mut opened {
-            // A restore takes only Kafka's records.
-            *is_of_node &= !has_own_records;
-        }
         let (log, report) = opened.map(|(open, report)| (MetadataLog::new(open, in_use), report))?;
 
         // A removal could not store its start, and has removed the snapshot at the old one. A Raft needs the epoch before the start.

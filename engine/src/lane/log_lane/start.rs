@@ -73,7 +73,7 @@ async fn start(
         && disk.stat(&dir.path().join(names::METADATA_PARTITION_DIR)).await?.is_none()
     {
         // Recovery would create the folder before it refuses.
-        check_not_vanished(&**disk, dir.path(), config.role).await?;
+        check_not_vanished(&**disk, dir.path(), &config).await?;
         dir.inner().check_log_is_back(None)?;
     }
 

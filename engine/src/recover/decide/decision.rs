@@ -70,7 +70,7 @@ pub(crate) async fn recorded_voters(
 ) -> Result<Option<VoterSet>, OpenError> {
     let part_dir = dir.join(names::METADATA_PARTITION_DIR);
     if disk.stat(&part_dir).await?.is_none() {
-        check_not_vanished(disk, dir, config.role).await?;
+        check_not_vanished(disk, dir, config).await?;
         return Ok(None);
     }
     Ok(decide(disk, &part_dir, config).await?.voters)
@@ -103,7 +103,7 @@ impl Reading {
             return Err(lost_records(proof, part_dir, &scan_result.segments, scan_result.gathered.end));
         }
         if found.segments.is_empty() {
-            check_not_vanished(disk, &parent(part_dir), config.role).await?;
+            check_not_vanished(disk, &parent(part_dir), config).await?;
         }
 
         let is_proved = proof.is_some();

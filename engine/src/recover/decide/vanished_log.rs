@@ -7,7 +7,7 @@
 //! which leaves the file, begins a new log too. Without a marker, as after Kafka or an earlier release, the directory counts as new.
 
 use crate::recover::read::found_dir::small_file;
-use crate::values::config::Role;
+use crate::values::config::{LogConfig, Role};
 use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::meta_properties::MetaProperties;
 use kraftlog_codecs::names::{self, Name};
@@ -23,8 +23,8 @@ const FILE_BYTES_MAX: usize = 1 << 20;
 ///
 /// # Errors
 /// [`OpenError::LogVanished`], and those of the disk.
-pub async fn check_not_vanished(disk: &dyn Disk, dir: &Path, role: Role) -> Result<(), OpenError> {
-    if role == Role::Observer || !is_marked(disk, dir).await? {
+pub async fn check_not_vanished(disk: &dyn Disk, dir: &Path, config: &LogConfig) -> Result<(), OpenError> {
+    if config.role == Role::Observer || !is_marked(disk, dir).await? {
         return Ok(());
     }
 
@@ -34,7 +34,8 @@ pub async fn check_not_vanished(disk: &dyn Disk, dir: &Path, role: Role) -> Resu
         return Ok(());
     }
 
-    let is_of_node = disk.stat(&dir.join(names::META_PROPERTIES)).await?.is_some();
+    // A restore takes only Kafka's records.
+    let is_of_node = !config.has_own_records && disk.stat(&dir.join(names::META_PROPERTIES)).await?.is_some();
     Err(OpenError::LogVanished { path, marker: dir.join(LOG_MARKER), is_of_node })
 }
 

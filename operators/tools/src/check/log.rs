@@ -46,7 +46,7 @@ pub(super) async fn check(
     let part_dir = &config.metadata_dir().join(names::METADATA_PARTITION_DIR);
     if disk.stat(part_dir).await.map_err(refusal)?.is_none() {
         directory.map_err(|error| unreadable(error.clone()))?;
-        check_not_vanished(disk, config.metadata_dir(), options.role).await.map_err(refusal)?;
+        check_not_vanished(disk, config.metadata_dir(), &options).await.map_err(refusal)?;
         return Ok(LogFacts {
             voters: options.static_voters,
             vote: None,

@@ -39,7 +39,8 @@ impl Excerpt {
     /// Its start, if only an empty snapshot stands for the records before it. Their program keeps its state elsewhere.
     pub fn lacks_state_before(&self) -> Option<Offset> {
         let has_state = self.files.iter().any(|(path, file)| {
-            path.extension().is_some_and(|suffix| suffix == "checkpoint")
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            matches!(names::Name::parse(&name), names::Name::Checkpoint { .. })
                 && matches!(file, ExcerptFile::Part(_, bytes) if bytes.end > EMPTY_SNAPSHOT_BYTES)
         });
         // The first entry of many Raft libraries has the index 1.

@@ -19,8 +19,8 @@ pub(super) async fn check(job: Job<'_>, report: &mut NodeReport) -> Result<(), I
         return Ok(());
     }
 
-    let role = job.place.config.as_ref().map(|config| config.log_config().role).unwrap_or_default();
-    if let Err(error) = check_not_vanished(job.disk, &job.place.home, role).await {
+    let config = job.place.config.as_ref().map(|config| config.log_config()).unwrap_or_default();
+    if let Err(error) = check_not_vanished(job.disk, &job.place.home, &config).await {
         report.add_all(refusal::finding(&job.place.part_dir, error)?);
         return Ok(());
     }
