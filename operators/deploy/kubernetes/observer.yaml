@@ -45,7 +45,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: observer
-          image: registry.example/kraftlog:0.1.5
+          image: registry.example/kraftlog:0.2.0
           args:
             - observe
             - --dir=/data/copy

@@ -43,7 +43,7 @@ spec:
   containers:
     - name: kraftlog
       # The image of the release, in your registry.
-      image: registry.example/kraftlog:0.1.5
+      image: registry.example/kraftlog:0.2.0
       # The command. This one writes nothing.
       args: [verify, --config=/config/server.properties]
       workingDir: /work
