@@ -10,7 +10,7 @@
 use super::support::{Place, Ran};
 use std::process::{Command, Stdio};
 
-const PAGES: [&str; 13] = [
+const PAGES: [&str; 12] = [
     "README.md",
     "docs/install.md",
     "docs/backup.md",
@@ -23,7 +23,6 @@ const PAGES: [&str; 13] = [
     "docs/restore.md",
     "docs/restore-reference.md",
     "docs/undo.md",
-    "docs/upgrading.md",
 ];
 
 /// The absolute paths of the pages. They get the temporary directory as their root.
