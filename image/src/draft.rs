@@ -6,6 +6,9 @@
 //! A TopicRecord with an existing name or id conflicts. A Kafka controller fails only if the name exists, and a Kafka broker
 //! accepts both. The removal of a topic always removes its configs. Kafka keeps them if the topic got its first config after
 //! Kafka last published an image.
+//!
+//! The image keeps principals without a type, listeners without a name, and unknown codes in ACLs, listeners, configs, and
+//! credentials. Kafka changes them to UNKNOWN, or fails.
 
 use crate::error::{Conflict, ReplayError};
 use crate::image::State;

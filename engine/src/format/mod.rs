@@ -40,6 +40,9 @@
 //! A cluster id must also be ASCII, because Kafka does not read other characters back as it wrote them.
 //!
 //! [`format()`] runs on the lane `kraftlog-files`, and the steps of a [`FormatPlan`] on the caller's thread. They lock only directories.
+//!
+//! The default layout follows the metadata.version. With the layout of 4.4, a controller of Kafka 4.3 loses the features and SCRAM
+//! users, and an older one fails, or never writes the bootstrap records to its log.
 
 pub(crate) mod checkpoint;
 mod error;

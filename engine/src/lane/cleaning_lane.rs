@@ -8,6 +8,9 @@
 //! The lane starts when it is first needed: for a call, as soon as the log has two snapshots, because without a second
 //! one nothing is removed, or to continue a removal that was interrupted before a restart. From then on it cleans every
 //! [`clean_every_ms`](crate::LogConfig::clean_every_ms).
+//!
+//! Kafka waits for 60 seconds before it removes a file. This lane does not, so that a full disk gets space. The log start is stored,
+//! so that nobody fetches records whose removal has begun.
 
 use crate::files::snapshot::inspect::inspect;
 use crate::files::steps::{now_ms, remove_segment};

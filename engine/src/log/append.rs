@@ -2,6 +2,9 @@
 //!
 //! Batches are built and checked on the caller's thread, and then get their offsets (`enqueue.rs`). Nothing is durable before the
 //! ticket says so.
+//!
+//! Unlike Kafka, the log refuses a batch after a gap, so that two logs can be compared by their ends. In a log of a program's own
+//! records, a value may be empty. Kafka's tools read it, but its Raft client does not.
 
 use crate::files::steps::now_ms;
 use crate::lane::shared::failure::KnownFailures;

@@ -1,4 +1,7 @@
 //! The append of a follower: batches with the offsets and epochs that the leader has given them.
+//!
+//! Unlike Kafka, a follower refuses empty batches, and by default those that would make its next open fail. It accepts records that
+//! exceed the segment size.
 
 use crate::log::append::check_continues;
 use crate::log::handle::MetadataLog;

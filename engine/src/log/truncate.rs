@@ -1,4 +1,6 @@
 //! The calls that truncate the log. The steps are in `lane/log_lane/truncate.rs`.
+//!
+//! A truncation to 12 removes the whole batch 10 to 14. Kafka's log then ends at 12. This one ends at 10, so that no offset is skipped.
 
 use crate::lane::shared::ops::{Asked, LogOp, TruncateOp, TruncateTo};
 use crate::log::handle::MetadataLog;

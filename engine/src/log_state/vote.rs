@@ -2,6 +2,10 @@
 //!
 //! In one epoch a node votes for one candidate and follows one leader, also after a restart. So the file never forgets the
 //! leader of its epoch, and forgets the vote only when it has the leader.
+//!
+//! Kafka's `FileQuorumStateStore` writes any state. Here, the epoch never decreases, and gets no first vote after its leader is known.
+//! A log with a node id also refuses an epoch below the last one of the log, to lead an epoch twice or after a vote for another
+//! node, and to lead or follow in another epoch than the stored one.
 
 use crate::values::ids::{Epoch, Leader, NodeId, Offset};
 use crate::values::outcome::election_error::ElectionError;

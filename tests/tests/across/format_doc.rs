@@ -1,4 +1,5 @@
-//! The examples in `docs/format.md` are bytes that a real Kafka wrote, and decode to the values in its tables.
+//! The examples in `codecs/format.md` are bytes that a real Kafka wrote, and decode to the values in its tables.
+//! `docs/format.md` describes each line of `kraftlog.state`.
 
 use kraftlog::bare_log::MetadataDir;
 use kraftlog::{LogConfig, MetadataLog};
@@ -17,7 +18,8 @@ use kraftlog_io::rt::block_on;
 use kraftlog_tests::fixtures::{PART_DIR, capture};
 use std::collections::BTreeMap;
 
-const DOCUMENT: &str = include_str!("../../../docs/format.md");
+const KAFKA_FORMATS: &str = include_str!("../../../codecs/format.md");
+const OWN_FORMATS: &str = include_str!("../../../docs/format.md");
 
 /// A fenced block of the kind `hex`.
 struct Hex<'a> {
@@ -59,9 +61,9 @@ fn parse_bytes(hex: &str) -> Vec<u8> {
 }
 
 /// The text below a heading of the third level.
-fn section(heading: &str) -> &'static str {
+fn section(page: &'static str, heading: &str) -> &'static str {
     let start = format!("\n### {heading}\n");
-    let (_, text) = DOCUMENT.split_once(&start).unwrap_or_else(|| panic!("no section {heading}"));
+    let (_, text) = page.split_once(&start).unwrap_or_else(|| panic!("no section {heading}"));
     text.split("\n##").next().expect("a split has a first part")
 }
 
@@ -78,7 +80,7 @@ fn cells(line: &str) -> Vec<&str> {
 
 /// The bytes of a section's example, and the last column of its table.
 fn example(heading: &str) -> (Vec<u8>, Vec<&'static str>) {
-    let text = section(heading);
+    let text = section(KAFKA_FORMATS, heading);
     let [hex] = &hex_blocks(text)[..] else { panic!("{heading} does not have one example") };
     let values = table(text).iter().map(|row| *row.last().expect("a row has cells")).collect();
     (hex.bytes(), values)
@@ -91,7 +93,7 @@ macro_rules! texts {
 #[test]
 fn every_example_has_the_bytes_of_the_capture_that_it_names() {
     let mut by_capture: BTreeMap<&str, Vec<Hex<'_>>> = BTreeMap::new();
-    for hex in hex_blocks(DOCUMENT) {
+    for hex in hex_blocks(KAFKA_FORMATS) {
         by_capture.entry(hex.capture).or_default().push(hex);
     }
     assert_eq!(by_capture.values().map(Vec::len).sum::<usize>(), 15, "examples in the document");
@@ -107,7 +109,7 @@ fn every_example_has_the_bytes_of_the_capture_that_it_names() {
 #[test]
 fn positions_and_sizes_in_the_tables_are_those_of_the_examples() {
     let mut tables = 0;
-    for text in DOCUMENT.split("\n### ").filter(|text| text.contains("| byte | size |")) {
+    for text in KAFKA_FORMATS.split("\n### ").filter(|text| text.contains("| byte | size |")) {
         let (rows, hex) = (table(text), &hex_blocks(text)[0]);
         let mut position: usize = rows[0][0].parse().expect("a position is a number");
         assert_eq!(rows.len(), hex.lines.len(), "{text}");
@@ -123,7 +125,7 @@ fn positions_and_sizes_in_the_tables_are_those_of_the_examples() {
 
 #[test]
 fn varints_decode_to_the_values_beside_them() {
-    for row in table(section("Varint examples")) {
+    for row in table(section(KAFKA_FORMATS, "Varint examples")) {
         let bytes = parse_bytes(row[1]);
         let mut reader = Reader::new(&bytes);
         assert_eq!(reader.varint().expect("a varint").to_string(), row[0]);
@@ -260,7 +262,7 @@ fn text_files_decode_to_the_values_in_the_tables() {
 
 #[test]
 fn every_line_of_the_state_file_is_described() {
-    let text = section("kraftlog.state");
+    let text = section(OWN_FORMATS, "kraftlog.state");
     let documented: Vec<&str> = table(text).iter().map(|row| row[0]).collect();
     let (_, example) = text.split_once("```text\n").expect("an example");
     let example = example.split("```").next().expect("a split has a first part");

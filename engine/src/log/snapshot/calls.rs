@@ -2,6 +2,11 @@
 //!
 //! The time in a snapshot's header is read from the log. A leader on Kafka 4.4.0 writes the time of a later batch instead, if
 //! it has built that batch before the last record of the snapshot was committed.
+//!
+//! Unlike Kafka, the log refuses these new snapshots:
+//! - One that is older than the newest one, because the log has forgotten the voter sets of that time.
+//! - One with a later epoch than its last record, because followers compare their logs with that epoch.
+//! - One that ends at the log start, because the log does not have its last record.
 
 use crate::files::snapshot::encode::Head;
 use crate::lane::shared::snapshot_ops::ServeOp;

@@ -8,6 +8,9 @@
 //! Lost records do harm. A voter that may have lost them *abstains*: it enters the epoch, and gives no vote.
 //! The votes must then include one of each majority that can have committed a record. In a dynamic quorum,
 //! that may be a majority of the next voter set, which the candidate does not know.
+//!
+//! A voter of Kafka before 4.0 refuses pre-votes. Each such refusal counts as one granted pre-vote, except in the first election.
+//! Kafka goes on to the vote after the first refusal.
 
 use crate::quorum::error::QuorumError;
 use crate::quorum::member::Member;

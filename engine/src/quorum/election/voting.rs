@@ -1,4 +1,6 @@
 //! The answers to Vote, BeginQuorumEpoch, and EndQuorumEpoch, with the checks in Kafka's order.
+//!
+//! A request that names a second leader for an epoch, or the receiver as its leader, is refused. It would end the process of a Kafka node.
 
 use crate::quorum::member::Member;
 use crate::quorum::messages::{

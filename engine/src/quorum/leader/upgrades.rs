@@ -3,6 +3,8 @@
 //! As in Kafka, one batch has the new `kraft.version` and the same voters, now with their directory ids. So
 //! each majority stays one. Kafka learns these ids from UpdateRaftVoter. Here, the fetches have them: a node
 //! that names its directory in a fetch also supports the version.
+//!
+//! Unlike in Kafka, no NoOpRecord follows that batch. A voter need not be registered, because that is the job of the program's controller.
 
 use super::controller_rules::check_support;
 use super::leader_image::LeaderImage;

@@ -1,4 +1,7 @@
 //! The timers of a leader, its activation, and its hand-over.
+//!
+//! Unlike Kafka's, a leader announces itself also to the voters that fetch, to test their addresses. It retries no EndQuorumEpoch.
+//! After it has resigned, it does not name itself as the leader, and raises its epoch only after it has won the pre-votes.
 
 use super::confirming::confirm_reads;
 use super::context::{Calls, Context, first_of};

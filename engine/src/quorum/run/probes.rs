@@ -1,6 +1,8 @@
 //! The search for the leader, and the contact with it during a long transfer or a slow write.
 //!
 //! A *probe* is a fetch in epoch 0. Each node refuses it with a small answer that names the leader, also Kafka.
+//!
+//! A leader of Kafka or of kraftlog 0.1.4 does not count a probe as a sign of life.
 
 use super::context::{Calls, Context};
 use super::peers::Peer;
