@@ -34,7 +34,7 @@ mod history_unknown;
 mod identity_warnings;
 mod info;
 mod kafka_storage_texts;
-mod lost_moves;
+mod log_and_partitions;
 mod machine_limits;
 mod manual;
 #[cfg(feature = "observe")]
@@ -42,20 +42,16 @@ mod manual_commands;
 mod members;
 mod migrated;
 mod new_voter_advice;
-#[cfg(feature = "observe")]
-mod node_states;
 mod not_understood;
 #[cfg(feature = "observe")]
 mod observe;
 mod older_copy_advice;
-mod older_log;
 mod one_verdict;
 mod open_after_loss;
 mod other_nodes;
 mod other_records;
 #[cfg(feature = "observe")]
 mod own_consensus;
-mod partitions_of_kafka;
 #[cfg(all(feature = "observe", target_os = "linux"))]
 mod released_output;
 mod renamed_files;

@@ -1,9 +1,9 @@
 //! Proof refuses, and suspicion warns: states of a real only voter, with the verdicts of Kafka from their `ORIGIN.md`.
 
-use super::members::stop;
-use super::partitions_of_kafka::run;
-use super::repair::printed_command;
-use super::support::{Place, Ran};
+use super::run;
+use crate::members::stop;
+use crate::repair::printed_command;
+use crate::support::{Place, Ran};
 use kraftlog_core::prelude::*;
 use kraftlog_core::quorum::QuorumError;
 use kraftlog_core::settings::Settings;
@@ -298,7 +298,7 @@ fn a_restore_without_the_partitions_names_them() {
 
 #[test]
 fn a_formatted_controller_without_a_log_gets_a_warning_whose_restore_works() {
-    let place = super::check_start_table::prepared("controller; mv d copy; format");
+    let place = crate::check_start_table::prepared("controller; mv d copy; format");
     says(&place, "check-start --strict", 0, "");
 
     for loss in ["rm d/__cluster_metadata-0/*", "rmdir d/__cluster_metadata-0"] {

@@ -1,9 +1,9 @@
 //! The only replica of `orders-0` moves between two brokers. The partitions of node 1, its log, and a copy are each from one step of that history.
 
-use super::check_start_table::prepared;
-use super::partitions_of_kafka::run;
-use super::repair::printed_command;
-use super::support::Place;
+use super::run;
+use crate::check_start_table::prepared;
+use crate::repair::printed_command;
+use crate::support::Place;
 
 /// Each step, and whether node 1 has the partition after it.
 const HISTORY: [(&str, bool); 5] = [

@@ -1,9 +1,9 @@
 //! An only voter has an older copy of its log beside newer partitions. A broker would set these aside.
 
-use super::members::{Quorum, lead, stop};
-use super::repair::printed_command;
-use super::support::ID;
-use super::verify::{names, unchanged_json};
+use crate::members::{Quorum, lead, stop};
+use crate::repair::printed_command;
+use crate::support::ID;
+use crate::verify::{names, unchanged_json};
 use kraftlog_codecs::metadata::*;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::quorum::QuorumError;

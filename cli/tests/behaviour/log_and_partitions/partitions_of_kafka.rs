@@ -1,16 +1,13 @@
 //! Kafka was broker and only voter. Its log in `d` does not fit the partitions in `d` and `e`.
 
-use super::check_start_table::prepared;
-use super::repair::printed_command;
-use super::support::{Place, Ran};
+use super::run;
+use crate::check_start_table::prepared;
+use crate::repair::printed_command;
+use crate::support::Place;
 
 const NEW_PARTITION: &str = "second_dir; cp -r d/orders-0 e/orders-1";
 const LOST_MOVE_BACK: &str = r"second_dir; mv d/orders-0 e; move_orders_to 2; printf '0\n1\n9 0\n' >e/orders-0/leader-epoch-checkpoint";
 const AS_BROKER: &str = "edit broker/meta.properties 's/node.id=1/node.id=2/; /directory.id/d'";
-
-pub(super) fn run(place: &Place, line: &str) -> Ran {
-    place.run(&Vec::from_iter(line.split(' ').chain(["-c", "c"])))
-}
 
 fn shows_loss(place: &Place, command: &str) -> bool {
     let ran = run(place, command);
