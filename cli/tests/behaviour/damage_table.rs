@@ -4,6 +4,14 @@ use super::check_start_table::{TABLE, prepared};
 use super::support::Place;
 use super::verify::{names, node_tree, unchanged_json};
 
+/// The end of what `verify` has found, for some rows.
+const FOUND: [(&str, &str); 4] = [
+    ("batch/long-length", "2 valid batches follow (offsets 184-194)"),
+    ("batch/negative-length", "2 valid batches follow (offsets 184-194)"),
+    ("batch/no-copy-after-snapshot", "2 valid batches follow (offsets 184-194)"),
+    ("identity/cloned-disk", "m1KAr_0IT5JdsRgmQx9icA, which is also the id of d"),
+];
+
 struct Row<'a> {
     name: &'a str,
     finding: &'a str,
@@ -28,14 +36,14 @@ fn each_damage_is_named_and_then_repaired_with_an_undo_or_refused() {
         };
         let row = Row { name, finding, repair, commands };
         let place = prepared(&format!("three_runs; {commands}"));
-        row.check_finding(&place);
+        let file = row.check_finding(&place);
         if kafka(format!("damaged/{name} | three_runs; {commands}")) != "starts" {
             row.check_start_warns(&place);
         }
         if let Some(ways) = repair.strip_prefix("refused") {
             row.check_refusal(&place, ways.trim());
         } else {
-            row.check_repair(&place);
+            row.check_repair(&place, &file);
             assert_eq!(
                 kafka(format!("repaired/{name} | three_runs; {commands}; {repair}")),
                 "starts",
@@ -46,7 +54,8 @@ fn each_damage_is_named_and_then_repaired_with_an_undo_or_refused() {
 }
 
 impl Row<'_> {
-    fn check_finding(&self, place: &Place) {
+    /// Returns the damaged file.
+    fn check_finding(&self, place: &Place) -> String {
         let (code, report) = unchanged_json(place, &["verify", "-c", "c", "--deep"]);
         let [verdict, kind, file, position] = Vec::from_iter(self.finding.split(' '))[..] else { panic!() };
         let findings = report["directories"][0]["findings"].as_array().unwrap();
@@ -60,6 +69,12 @@ impl Row<'_> {
         for key in ["expected", "found", "nextStep"] {
             assert!(found[key].as_str().unwrap().len() > 3, "{}: {found}", self.name);
         }
+
+        if let Some((_, text)) = FOUND.iter().find(|(name, _)| *name == self.name) {
+            assert!(found["found"].as_str().unwrap().ends_with(text), "{}: {found}", self.name);
+            assert_eq!(names(&report, "findings"), [kind], "{}", self.name);
+        }
+        found["file"].as_str().unwrap().to_owned()
     }
 
     fn check_start_warns(&self, place: &Place) {
@@ -80,13 +95,19 @@ impl Row<'_> {
         assert_eq!((code, ways.join(" ").as_str()), (5, expected_ways), "{}", self.name);
     }
 
-    fn check_repair(&self, place: &Place) {
+    fn check_repair(&self, place: &Place, damaged_file: &str) {
         let (name, damaged) = (self.name, place.tree());
         let args = Vec::from_iter(self.repair.split(' ').chain(["-c", "c"]));
         let (code, plan) = unchanged_json(place, &args);
         assert_eq!((code, &plan["applied"]), (0, &false.into()), "{name}: {plan:#}");
         let ran = place.run(&[&args[..], &["--yes"]].concat());
         assert_eq!(ran.code, 0, "{name}: {}{}", ran.out, ran.err);
+        if name.starts_with("batch/") {
+            let is_kept = place.tree().iter().any(|(path, (_, bytes))| {
+                path.contains("/kraftlog.repair-1/") && *bytes == damaged[damaged_file].1
+            });
+            assert!(is_kept, "{name}: {damaged_file} is not kept");
+        }
 
         let (code, report) = unchanged_json(place, &["verify", "-c", "c", "copy", "--deep"]);
         // Kafka's log ends at 195. Only a last batch that was never complete may be missing.

@@ -1,4 +1,6 @@
 //! Faults that operators have met, with the small log of `tests/cases`: four batches of 91, 102, 91, and 94 bytes, in two epochs.
+//!
+//! Common damage is in `damage_table`, where each row needs the verdict of a real Kafka. These are the inputs that the table lacks.
 
 use super::support::{DIR_A, DIR_B, ID, OTHER_ID, Place, STATIC, TWO_DIRS, case_bytes, control_batch};
 use super::verify::{names, unchanged_json};
@@ -89,15 +91,6 @@ fn voters(offset: i64, addresses: &[(i32, &str)]) -> Vec<u8> {
 }
 
 #[test]
-fn a_cloned_disk_is_named_with_both_paths_and_repair_chooses_neither() {
-    let place = with_log(&[]);
-    place.write("F", TWO_DIRS);
-    place.write("d2/meta.properties", identity(DIR_A));
-    expect_text(&expect(&place, "inconsistent", &["DuplicateDirectoryId"]), &[DIR_A, "d1", "d2"]);
-    expect_no_repair(&place);
-}
-
-#[test]
 fn an_empty_identity_is_rebuilt_only_on_request_from_the_other_directory_and_the_voters() {
     for (text, is_listed) in [("", true), ("#\n#a comment\n", false)] {
         let place = Place::new(&TWO_DIRS.replace("quorum.voters=1@", "quorum.bootstrap.servers="));
@@ -176,30 +169,14 @@ fn a_torn_batch_is_named_with_the_end_of_the_last_good_one() {
 }
 
 #[test]
-fn a_bad_checksum_in_the_middle_is_not_cut() {
+fn a_length_of_zero_hides_no_batch() {
     let mut damaged = log();
-    damaged[160] = 0xff;
-    let place = node(&[(LOG, &damaged)]);
-    let stored = format!("stored CRC {:08x}", u32::from_be_bytes(damaged[108..112].try_into().unwrap()));
-    let parts = ["byte 91, offset 1", &stored, "2 valid batches follow (offsets 3-6)"];
-    expect_text(&expect(&place, "corrupt", &["CorruptBatch"]), &parts);
-    expect_no_repair(&place);
-    let copy = with_log(&[]).root;
-    assert_eq!(
-        place.run(&["repair", "d1", "--yes", "--from", copy.path().join("d1").to_str().unwrap()]).code,
-        0
-    );
-    assert_eq!(place.read(&part(LOG)), log());
-    assert_eq!(place.read(&part(&format!("kraftlog.repair-1/0-{LOG}.bytes"))), damaged);
+    damaged[201..205].fill(0);
+    expect_text(&expect(&node(&[(LOG, &damaged)]), "corrupt", &["CorruptBatch"]), &["byte 193"]);
 }
 
 #[test]
-fn a_broken_length_hides_no_batch_and_short_files_have_a_verdict() {
-    for length in [0, -12, i32::MAX] {
-        let mut damaged = log();
-        damaged[201..205].copy_from_slice(&length.to_be_bytes());
-        expect_text(&expect(&node(&[(LOG, &damaged)]), "corrupt", &["CorruptBatch"]), &["byte 193"]);
-    }
+fn short_files_have_a_verdict() {
     for len in 1..=60 {
         let bytes = Vec::from_iter((1..=len).map(|at: u8| at.wrapping_mul(len | 1).wrapping_mul(157)));
         assert_eq!(node(&[(LOG, &bytes)]).run(&["verify", "d1"]).code, 1, "{bytes:?}");

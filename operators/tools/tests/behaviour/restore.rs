@@ -154,8 +154,12 @@ fn a_surviving_controller_is_restored_in_place_and_keeps_its_old_files() {
         assert_eq!(old.unwrap(), [Path::new(DIR).join("__cluster_metadata-0/kraftlog.old-1")]);
     });
     assert_old_files_are_kept(machine.disk(), &before);
+    let kept = machine.disk().read(&part("kraftlog.old-1/00000000000000000000.log")).unwrap();
+    assert_eq!(kept, before[&part("00000000000000000000.log")]);
+
     machine.block_on(in_lane(&machine, |disk| async move {
         assert_eq!(discard_old_files(&*disk, Path::new(DIR)).await.unwrap().len(), 1);
+        assert!(old_files(&*disk, Path::new(DIR)).await.unwrap().is_empty());
     }));
     let left = files_of_node(machine.disk());
     assert!(left.keys().all(|path| !path.to_string_lossy().contains("kraftlog.old")), "{left:?}");
@@ -352,6 +356,14 @@ fn an_older_copy_is_used_only_on_request_and_its_losses_are_listed() {
     let added = "config cleanup.policy of topic three-0: added".to_owned();
     assert!(missing.settings.contains(&added), "{missing:?}");
     assert_eq!(missing.changed_partitions, 26);
+
+    let (rt, backend) = (machine.rt(), machine.backend());
+    machine.block_on(in_lane(&machine, move |disk| async move {
+        plan.execute(&*disk, &rt, backend, &mut |_| {}).await.unwrap();
+        let restored = LogCopy::read(&*disk, Path::new(DIR)).await.unwrap();
+        assert_eq!(restored.last_epoch, plan.epoch());
+        assert_eq!(restored.end, Offset(438 + 3), "the voter set and the next producer id");
+    }));
 }
 
 /// The controller was killed with 8 records that nobody else had. The reported loss began after them, and so it was too small.
