@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # Variables are shared with the other files of ../run.
 # Sourced by ../run: Kafka and kraftlog use one directory alternately. Each case continues with the directory that the case before it left.
 
 base=

@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # Variables are shared with the other files of ../run.
 # Sourced by ../run: starts real nodes on directories that kraftlog formatted. Each must become active, and accept writes of a client.
 
 # What a client must see after a format with `with_users`.
@@ -72,7 +73,7 @@ boot_combined() { # two log directories, features, SCRAM, and a first format tha
 }
 
 boot_quorum() { # three initial controllers, a controller without initial controllers, a broker with two log directories
-    local dir=$work/boot-quorum id ids=(0) servers initial= b
+    local dir=$work/boot-quorum id ids=(0) servers initial='' b
     mkdir -p "$dir"
     for id in 1 2 3 4; do free_port && ids[id]=$port || return 1; done
     free_port && b=$port || return 1

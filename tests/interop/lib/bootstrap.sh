@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # Variables are shared with the other files of ../run.
 # Sourced by ../run: the first records of a cluster. Kafka and kraftlog each lead a new cluster on directories that were formatted with the
 # same arguments, and must write the same records. Then Kafka continues with the logs that kraftlog began.
 

@@ -1,3 +1,4 @@
+# shellcheck shell=bash source-path=SCRIPTDIR/.. disable=SC2034 # The scripts that source this file read its variables.
 # Sourced by each script that defines `cases`: the release, one line of output for each case, and the end of a run.
 # For an unknown release, it prints the comment at the top of that script as its usage.
 
@@ -16,7 +17,6 @@ esac
 [ -n "$line" ] || { sed -nE '2,/^[^#]/{/^# shellcheck /d;s/^# ?//p;}' "$0" >&2; exit 2; }
 passed=0 failed=0 skipped=0 work=
 to_repeat= # A random case sets it to the variables that repeat a failure, such as SEEDS=7.
-# shellcheck source=kafka.sh
 . "$here/lib/kafka.sh"
 . "$here/lib/kraftlog.sh"
 . "$here/lib/seeds.sh"
@@ -33,6 +33,7 @@ matches() { # CASE PATTERNS
     local - pattern
     set -f # The patterns are not for file names.
     for pattern in $2; do
+        # shellcheck disable=SC2254 # It is a pattern.
         case $1 in $pattern) return 0 ;; esac
     done
     return 1
@@ -41,7 +42,7 @@ matches() { # CASE PATTERNS
 try() { # CASE FUNCTION [ARGUMENT]...: FUNCTION sets `said`; if it fails, it sets `why`, and `where` to the most useful file, or `missing` if it cannot run here
     is_selected "$1" || return 0
     if is_left_out "$1"; then skip "$1" "left out by INTEROP_SKIP"; return; fi
-    why=unknown where=$work said= missing= to_repeat= case_name=$1
+    why=unknown where=$work said='' missing='' to_repeat='' case_name=$1
     if "${@:2}"; then ok "$1" "$said"; elif [ -n "$missing" ]; then skip "$1" "$missing"; else fail "$1" "$why" "$where"; stop_all; fi
 }
 
@@ -63,6 +64,7 @@ leave() {
 check_selection() { # a pattern without a case would pass without a check, as after the renaming of that case
     local - only
     set -f
+    # shellcheck disable=SC2317 # `cases` calls it.
     name_if_matching() { ! matches "$1" "$only" || echo "$1"; }
     for only in ${INTEROP_ONLY:-}; do
         [ -n "$(cases name_if_matching)" ] || { echo "INTEROP_ONLY: no case of Kafka $version matches '$only'" >&2; exit 2; }
@@ -72,12 +74,13 @@ check_selection() { # a pattern without a case would pass without a check, as af
 run_cases() { # [PREPARE]: runs `cases try`, after the function PREPARE; without Java or Maven, every case is reported as not run
     check_selection
     [ -z "${JAVA_HOME:-}" ] || PATH=$JAVA_HOME/bin:$PATH
-    local missing= program
+    local missing='' program
     for program in java javac mvn; do
         command -v "$program" >/dev/null 2>&1 || missing=${missing:-$program}
     done
     if [ -n "$missing" ]; then
         case $missing in mvn) reason="no Maven" ;; *) reason="no Java" ;; esac
+        # shellcheck disable=SC2317 # `cases` calls it.
         skip_one() { ! is_selected "$1" || skip "$1" "$reason"; }
         cases skip_one
         finish

@@ -1,10 +1,11 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # Variables are shared with the other files of ../run.
 # Sourced by ../run: a node of a quorum has records that the new leader does not have. In one case kraftlog truncates them, in the other
 # one Kafka. Uses `format_nodes` and the variables of restore-cluster.sh.
 
 third=   # the node that is off at the end of `we_truncate`
 
 form_quorum() { # three controllers: node 1 has the process `first`, the others share `others`; node 1 leads
-    local id initial= election fetch
+    local id initial='' election fetch
     cluster=$work/diverge endpoints=()
     mkdir -p "$cluster"
     for id in 1 2 3; do

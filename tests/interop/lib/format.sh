@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # Variables are shared with the other files of ../run.
 # Sourced by ../run: compares `kraftlog format` with the `kafka-storage format` of this release.
 
 three_voters=1@127.0.0.1:9091,2@127.0.0.1:9092,3@127.0.0.1:9093
@@ -22,10 +23,10 @@ format_arguments() { # MODE: sets the values below
     # config: arguments of `properties`, with @ for the parent folder of the log directories; first: the same for an earlier
     # format of only some of the directories; arguments: those of the format command; random: the voter that gets a random directory id, or -.
     local controller=(1 controller CONTROLLER://127.0.0.1:9091)
-    local combined=(1 broker,controller PLAINTEXT://127.0.0.1:9094,CONTROLLER://127.0.0.1:9091)
+    local combined=(1 'broker,controller' 'PLAINTEXT://127.0.0.1:9094,CONTROLLER://127.0.0.1:9091')
     local broker=(4 broker PLAINTEXT://127.0.0.1:9094)
     local dynamic=bootstrap:127.0.0.1:9091
-    config=("${controller[@]}" $dynamic @/data) arguments=(--standalone) random=1 first=()
+    config=("${controller[@]}" "$dynamic" @/data) arguments=(--standalone) random=1 first=()
     case ${1%-with-users} in
         standalone) ;;
         standalone-advertised) config+=(advertised.listeners=CONTROLLER://controller-1.example:19091) ;;
@@ -36,14 +37,14 @@ format_arguments() { # MODE: sets the values below
         no-initial-controllers) arguments=(--no-initial-controllers) random=- ;;
         static-voters) config[3]=$three_voters arguments=() random=- ;;
         static-voters-r-3.3) config[3]=$three_voters arguments=(-r 3.3) random=- ;;
-        broker) config=("${broker[@]}" $dynamic @/data) arguments=() random=- ;;
-        broker-two-dirs) config=("${broker[@]}" $dynamic @/data-a,@/data-b) arguments=() random=- ;;
-        combined-two-dirs) config=("${combined[@]}" $dynamic @/data-a,@/data-b) ;;
-        metadata-log-dir) config=("${combined[@]}" $dynamic @/data-a,@/data-b metadata.log.dir=@/meta) ;;
+        broker) config=("${broker[@]}" "$dynamic" @/data) arguments=() random=- ;;
+        broker-two-dirs) config=("${broker[@]}" "$dynamic" '@/data-a,@/data-b') arguments=() random=- ;;
+        combined-two-dirs) config=("${combined[@]}" "$dynamic" '@/data-a,@/data-b') ;;
+        metadata-log-dir) config=("${combined[@]}" "$dynamic" '@/data-a,@/data-b' metadata.log.dir=@/meta) ;;
         features) arguments+=(--feature group.version=0 --feature transaction.version=1) ;;
         kraft-version) arguments=(--no-initial-controllers --feature kraft.version=1) random=- ;;
         scram) arguments+=(--add-scram "$scram_alice" --add-scram "$scram_bob") ;;
-        ignore-formatted) config=("${combined[@]}" $dynamic @/data-a,@/data-b) arguments+=(--ignore-formatted) first=("${combined[@]}" $dynamic @/data-b) ;;
+        ignore-formatted) config=("${combined[@]}" "$dynamic" '@/data-a,@/data-b') arguments+=(--ignore-formatted) first=("${combined[@]}" "$dynamic" @/data-b) ;;
     esac
     case $1 in *-with-users) arguments+=("${with_users[@]}") ;; esac
 }
@@ -112,7 +113,10 @@ format_interrupted() { # kills the command before each step that changes files, 
     done
     where=$dir/results
     driver same-format "$dir/pairs" >"$where" 2>"$dir/results.err"
-    [ "$(grep -c 'same$' "$where")" -eq $count ] && [ $count -gt 0 ] || { why="$count kills; $(grep -vm1 'same$' "$where")"; return 1; }
+    if ! [ "$(grep -c 'same$' "$where")" -eq $count ] || [ $count -eq 0 ]; then
+        why="$count kills; $(grep -vm1 'same$' "$where")"
+        return 1
+    fi
     said="killed at $count steps; after the second run, the same names and bytes as Kafka, and the expected modes"
 }
 

@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # Variables are shared with the other files of ../run.
 # Sourced by ../run: nodes that were never formatted start with kraftlog, learn their cluster id, and continue as real Kafkas.
 
 # Both nodes ask a live controller for the cluster id, with DescribeCluster. The broker must then register and take records.

@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # Variables are shared with the other files of ../run.
 # Sourced by ../run: Kafka's log class as the judge of random operations.
 
 # Random scripts run through Kafka's class KafkaRaftLog and through kraftlog: appends of leaders and followers, truncations, own and received

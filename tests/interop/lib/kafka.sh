@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # Variables are shared with the scripts that source this file.
 # Sourced by ../run: fetches Kafka's jars, compiles the driver, reserves ports, starts and stops nodes.
 
 # Limit in seconds for one step of a case. On an idle machine no step takes longer than 20 s. With 20 busy programs on two

@@ -1,6 +1,7 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # Variables are shared with the other files of ../run.
 # Sourced by ../run: our own two programs, and the comparison of what they and Kafka's classes read from one directory.
 
-hold_pid= hold_in=
+hold_pid='' hold_in=''
 
 build_kraftlog() { # sets kraftlog and interop_node; KRAFTLOG_BIN and INTEROP_NODE_BIN name existing programs
     kraftlog=${KRAFTLOG_BIN:-} interop_node=${INTEROP_NODE_BIN:-}
@@ -40,7 +41,7 @@ release_directory() { # returns the exit status of interop-node
     done
     wait "$hold_pid" 2>/dev/null
     code=$?
-    hold_pid= hold_in=
+    hold_pid='' hold_in=''
     return "$code"
 }
 

@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # Variables are shared with the scripts that source this file.
 # Sourced by ../restore and ../run: a cluster whose controllers get lost, and what it must still have after their restore.
 
 cluster=         # its folder; node N uses N.properties and the log directory N
@@ -20,7 +21,7 @@ start_cluster() { # NAME CONTROLLERS dynamic|static|combined [--FORMAT-OPTION...
 }
 
 format_cluster() { # ARGUMENT...: the first half of `start_cluster`
-    local id initial= static= arguments=("${@:4}")
+    local id initial='' static='' arguments=("${@:4}")
     cluster=$work/$1 endpoints=() states=() restores=0 broker=9
     [ "$3" != combined ] || broker=1
     mkdir -p "$cluster"
@@ -59,7 +60,7 @@ configure() { # VOTERS: writes the configuration of every node
     # kraftlog refuses these values, which are below Kafka's documented minimum. It does not read the configuration of the broker.
     [[ $line != 4.0 && $line != 3 ]] || small=(metadata.log.segment.min.bytes=10000 metadata.log.segment.bytes=10000)
     for id in "${!endpoints[@]}" "$broker"; do
-        roles= listeners=
+        roles='' listeners=''
         [ "$id" != "$broker" ] || roles=broker listeners=PLAINTEXT://127.0.0.1:$broker_port
         [ -z "${endpoints[id]:-}" ] || roles=${roles:+$roles,}controller listeners=${listeners:+$listeners,}CONTROLLER://${endpoints[id]}
         properties "$id" "$roles" "$listeners" "$1" "$cluster/$id" "${more[@]}" >"$cluster/$id.properties"

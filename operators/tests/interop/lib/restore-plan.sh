@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # Variables are shared with the other files of ../restore.
 # Sourced by ../restore: does what the plan of `kraftlog restore` tells the operator. Kafka's scripts are functions here.
 
 plan=      # the file with the printed plan
@@ -9,7 +10,7 @@ plan_commands() { # TITLE: prints the commands of the steps whose titles match
 }
 
 follow() { # TITLE [ID]...: runs the commands of one step, each of them for all these nodes; `optional` before TITLE: the step may be missing
-    local optional= commands command command_of id
+    local optional='' commands command command_of id
     [ "$1" != optional ] || { optional=1; shift; }
     commands=$(plan_commands "$1")
     [ -n "$commands$optional" ] || { why="the plan has no step '$1'" where=$plan; return 1; }

@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # Variables are shared with the other files of ../restore.
 # Sourced by ../restore: the cases in which the restored quorum is dynamic. The comment of a case begins with what is lost.
 
 # The broker gives its log for the restore, and follows the new controller without a restart. The quorum must then survive that controller.
@@ -73,7 +74,9 @@ static_voters() { # a static quorum becomes dynamic
 }
 
 need_cluster() { # continues with the cluster of the case before, if its nodes run
-    [ -n "${node_pid[restored]:-}" ] || [ -n "${node_pid[old]:-}" ] && [ -n "${node_pid[broker]:-}" ] || start_cluster "$case_name" 1 dynamic
+    if [ -z "${node_pid[restored]:-}${node_pid[old]:-}" ] || [ -z "${node_pid[broker]:-}" ]; then
+        start_cluster "$case_name" 1 dynamic
+    fi
 }
 
 lose_controller() { # kills the only controller
@@ -228,7 +231,7 @@ older_copy() { # the newest copy is not used; the broker still has the records o
     unset 'states[-1]'
     restore_node 1 --from "$cluster/$broker" --older-copy "$saved" || return 1
     grep -q 'New topics: .*late' "$plan" || { why="the plan does not say that the topic 'late' is missing in the older copy" where=$plan; return 1; }
-    for writer in idempotent transaction; do records+=(records first $writer 5); done
+    for writer in idempotent transaction; do records+=(records first "$writer" 5); done
     change_cluster older-copy "${records[@]}" \
         produce first idempotent-after 5 transact first transaction-after 5 late transact first new-transaction-after 5 new \
         records first idempotent-after 5 records first transaction-after 5 records first new-transaction-after 5 || return 1
