@@ -3,8 +3,6 @@
 
 # The newest released commit. Its documented programs must keep working.
 export RELEASED=982bdb971255dfc60fce03dfd38fa8eda42350ee
-# `lint-scripts` leaves out the scripts of this release.
-export RELEASED_BEFORE_SHELLCHECK=20c419b5bc393cd1144b3102570425141c86491c
 # The exit status of a check that this machine cannot do, and what it prints.
 NOT_RUN=125
 NOT_RUN_LINE='^(not run:|skip [^ ]+: not run:) '

@@ -9,7 +9,7 @@ on:
   workflow_dispatch:
     inputs:
       part:
-        description: A part of .ci/long, a set such as rare, an area such as backup, or a pattern such as drill-*
+        description: A part of .ci/long, a group such as random, or a pattern such as drill-*
         required: true
 
 permissions:

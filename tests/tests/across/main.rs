@@ -1,7 +1,6 @@
 //! The tests across crates that can share a process. Each program beside this folder needs one of its own.
 
 #[cfg(target_os = "linux")]
-mod areas;
 mod bounded;
 mod builds;
 mod dependencies;
@@ -16,7 +15,6 @@ mod kafka_tests;
 mod layers;
 mod links;
 #[cfg(target_os = "linux")]
-mod long_queue;
 mod mistakes;
 mod not_run;
 mod repository;

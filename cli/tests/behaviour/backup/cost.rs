@@ -51,7 +51,7 @@ fn a_small_backup_takes_at_most_ten_requests_in_a_store_of_500() {
 
 /// The next listing would come after these.
 #[test]
-#[ignore = "writes 500 backups; `.ci/long backup-cost` runs it"]
+#[ignore = "writes 500 backups; `.ci/long s3` runs it"]
 fn a_small_backup_takes_at_most_ten_requests_in_a_store_of_50_000() {
     assert!(requests(50_000, 500) <= 10 * 500);
 }
