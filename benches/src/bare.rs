@@ -23,8 +23,6 @@ pub enum Layout {
     Extended,
     /// Every write extends the file.
     Growing,
-    /// Zeros are written and synced in steps of [`EXTEND_BYTES`] before the data needs them.
-    Zeroed,
 }
 
 /// A file with appends by `pwrite` and `fdatasync`.
@@ -51,13 +49,9 @@ impl BareLog {
     /// One durable append.
     pub fn append(&mut self, bytes: &[u8]) {
         let end = self.written + bytes.len() as u64;
-        if self.layout != Layout::Growing && end > self.reserved {
+        if self.layout == Layout::Extended && end > self.reserved {
             let len = EXTEND_BYTES.max(bytes.len() as u64);
-            if self.layout == Layout::Extended {
-                must(fallocate(&self.file, FallocateFlags::empty(), self.reserved, len), &self.path);
-            } else {
-                write_zeros(&self.file, &self.path, self.reserved, len);
-            }
+            must(fallocate(&self.file, FallocateFlags::empty(), self.reserved, len), &self.path);
             self.reserved += len;
         }
         // In the same pieces as the log. A larger write needs larger blocks of memory, which some virtual machines are slow to give.
@@ -67,15 +61,6 @@ impl BareLog {
         must(self.file.sync_data(), &self.path);
         self.written = end;
     }
-}
-
-/// Writes zeros as the log does, 16 KiB at a time, and makes them durable.
-pub(crate) fn write_zeros(file: &File, path: &Path, from: u64, len: u64) {
-    const ZEROS: [u8; 16 * 1024] = [0; 16 * 1024];
-    for position in (from..from + len).step_by(ZEROS.len()) {
-        must(file.write_all_at(&ZEROS, position), path);
-    }
-    must(fsync(file), path);
 }
 
 /// Reads a file from start to end in steps of [`READ_BYTES`] into one buffer. Returns its length.

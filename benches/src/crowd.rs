@@ -12,6 +12,15 @@ use std::ops::Range;
 
 /// Beside 100,000 entries, a record may cost this many times as much as beside 1,000.
 pub const FACTOR_MAX: u64 = 4;
+/// The kinds of entries that need no others, with the type of their records.
+pub const KINDS: [(&str, i16); 6] = [
+    ("topics", TopicRecord::API_KEY),
+    ("configs", ConfigRecord::API_KEY),
+    ("quotas", ClientQuotaRecord::API_KEY),
+    ("acls", AccessControlEntryRecord::API_KEY),
+    ("users", UserScramCredentialRecord::API_KEY),
+    ("tokens", DelegationTokenRecord::API_KEY),
+];
 /// The records in one append that fills the cluster.
 const FILL_RECORDS: usize = 5_000;
 /// This topic has all partitions. The others have none.

@@ -119,6 +119,12 @@ impl Subject {
         bytes
     }
 
+    /// Reads the batch that has this offset, and checks its CRC. Returns the number of bytes.
+    pub fn read_one(&self, offset: Offset) -> u64 {
+        let read = must(block_on(self.log.read(offset, Isolation::Uncommitted, 1)), &self.path);
+        must(Batch::check(&read.bytes), &self.path).header().size() as u64
+    }
+
     /// Starts a thread that reads each batch as soon as it can be read, as a fetch of a follower does. It ends when the log
     /// is closed, and returns the number of bytes.
     pub fn start_follower(&self) -> JoinHandle<usize> {

@@ -1,4 +1,13 @@
 //! What is known about file systems.
+//!
+//! Measurements of plain appends, each with a sync, decide how a segment gets its space:
+//!
+//! - On ext4 and xfs, appends to blocks that already have zeros are faster than those to reserved blocks. So the log writes zeros
+//!   before it needs the space.
+//! - Some groups get only reserved blocks: those above 512 KiB, those above 64 KiB for which no zeros are ready, and all groups on
+//!   other file systems. btrfs writes each change to a new place, so zeros do not help there.
+//! - Direct writes (`O_DIRECT`) gain little over buffered writes to zeroed blocks. Through io_uring, they may restart a virtual machine.
+//! - `FALLOC_FL_WRITE_ZEROES` of Linux 6.17 needs support by the disk, so the log does not use it.
 
 #[cfg(target_os = "linux")]
 mod volatile;
@@ -9,7 +18,7 @@ use crate::error::{IoError, Op};
 use rustix::fd::BorrowedFd;
 use std::path::Path;
 
-/// A file system, as the measurements of `benches/` show it.
+/// A file system, and what was measured on it.
 #[derive(Debug, Clone, Copy)]
 #[non_exhaustive]
 #[cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "the type of a file system is not known"))]
@@ -21,7 +30,7 @@ pub struct FileSystem {
     /// Whether io_uring is faster for calls that are in flight together; `None` if this was not measured. In memory, no call waits.
     pub(crate) uring_is_faster: Option<bool>,
     /// Whether it overwrites blocks in place. Then a write and sync is faster where zeros were written before, and a part of a file can
-    /// be written to the disk without a complete sync. False if this was not measured; `benches/file-systems` measures it.
+    /// be written to the disk without a complete sync. False if this was not measured.
     pub(crate) overwrites_blocks: bool,
     pub(crate) ignores_syncs: bool,
 }

@@ -17,13 +17,14 @@
 //!   lane of the log is a task of the clients' runtime: `uring` for the ring, and `auto` for the helper.
 //! - `lanes`: these tasks beside a lane on a thread. *Busy* is beside one process with a busy loop for each
 //!   processor. The last row has one blocking client.
-//! - `blocking`: appends per second. Each client is a thread.
+//! - `blocking`: appends per second. Each client is a thread. *In flight*: one client makes that many appends, and
+//!   waits for the last. The other logs get them in one call.
 //! - `swap`: the time until a new `meta.properties` is durable in 1 or 8 directories of one disk.
 //! - `bootstrap`: how fast a zero checkpoint with 775,000 SCRAM users becomes durable in the log, as one
 //!   transaction. In MB of that file per second.
 //! - `snapshot`: records per second. Each record is decoded into its typed form, on one thread.
-//! - `files`: the time to open a log of 256 MiB that was closed cleanly, and to open it and read all batches.
-//!   The files are in the page cache.
+//! - `files`: the time to open a log of 256 MiB that was closed cleanly, to open it and read all batches, and
+//!   to read one of them. The files are in the page cache.
 //!
 //! `swap`, `bootstrap`, and `snapshot` need `--kafka`.
 #![forbid(unsafe_code)]

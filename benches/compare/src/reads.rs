@@ -1,7 +1,7 @@
 //! The rows that read files in the page cache: a closed log, and a snapshot.
 
 use crate::kafka::Kafka;
-use crate::logs::{Log, OURS, Open, RIVALS};
+use crate::logs::{Log, OURS, Open, RIVALS, WITHOUT_INDEX};
 use crate::table::{Table, Unit};
 use kraftlog_benches::clock::{self, Spent};
 use kraftlog_benches::input::{self, Records};
@@ -16,8 +16,10 @@ use tempfile::TempDir;
 /// The log that is read and opened again has this many MiB, in batches of 4 KiB.
 const LOG_MIB: usize = 256;
 const ROUNDS: usize = 8;
+/// The random reads in one turn.
+const READS: usize = 100_000;
 
-/// Opens a closed log, and opens and reads it.
+/// Opens a closed log, opens and reads it, and reads single batches.
 pub(crate) fn files(table: &mut Table<'_>, base: &Path) {
     let rounds = table.rounds(ROUNDS);
     let our_dir = LazyCell::new(|| filled(base, OURS));
@@ -31,6 +33,13 @@ pub(crate) fn files(table: &mut Table<'_>, base: &Path) {
             table.add(&format!("{what} {LOG_MIB} MiB"), rival, unit, || {
                 let ours = || opened(our_dir.path(), OURS, is_read);
                 Pairs::of(&pairs::in_turn(rounds, ours, || opened(their_dir.path(), open, is_read)))
+            });
+        }
+
+        if rival != WITHOUT_INDEX {
+            table.add("random read of 4 KiB", rival, Unit::Rate(1), || {
+                let ours = || random_reads(our_dir.path(), OURS);
+                Pairs::of(&pairs::in_turn(rounds, ours, || random_reads(their_dir.path(), open)))
             });
         }
     }
@@ -61,6 +70,17 @@ fn filled(base: &Path, open: Open) -> TempDir {
     (0..LOG_MIB).for_each(|_| log.append(0, &batch, (1 << 20) / batch.len()));
     log.close();
     dir
+}
+
+/// The time of one read. The open and the close do not count.
+fn random_reads(dir: &Path, open: Open) -> Spent {
+    let (log, mut random) = (open(dir), fastrand::Rng::with_seed(1));
+    let spent = clock::each(|| {
+        (0..READS).for_each(|_| assert!(log.read_one(random.u64(..)) > 0));
+        READS
+    });
+    log.close();
+    spent
 }
 
 /// The time to open the log, or to open it and to read one MiB. The time to close it does not count.

@@ -109,14 +109,7 @@ fn kinds(criterion: &mut Criterion) {
         log.close();
         checkpoint.path
     };
-    for (name, api_key) in [
-        ("topics", TopicRecord::API_KEY),
-        ("configs", ConfigRecord::API_KEY),
-        ("quotas", ClientQuotaRecord::API_KEY),
-        ("acls", AccessControlEntryRecord::API_KEY),
-        ("users", UserScramCredentialRecord::API_KEY),
-        ("tokens", DelegationTokenRecord::API_KEY),
-    ] {
+    for (name, api_key) in crowd::KINDS {
         let path = LazyCell::new(|| checkpoint_of(name, api_key));
         group.bench_function(format!("load/{name}"), |bencher| {
             let load = |path: &PathBuf| subject::load_image(path, subject::processors());

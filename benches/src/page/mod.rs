@@ -1,7 +1,7 @@
 //! The figures for users. `docs/performance.json` selects the rows and has their values. The table in
 //! `docs/performance.md`, its picture, and the table of the README are rendered from it.
 //!
-//! A program updates its own rows only. Higher is better for each number of a row, except for the p99. A row without a ratio is not shown.
+//! A program updates its own rows only. Higher is better for each stored number of a row, except for the p99. A row without a ratio is not shown.
 
 mod picture;
 mod selection;
@@ -181,10 +181,13 @@ mod tests {
     #[test]
     fn each_row_of_the_readme_has_a_figure() {
         let runs = read_runs();
-        let rows = list(&runs).iter().flat_map(|run| list(&run["rows"]));
+        let rows = || list(&runs).iter().flat_map(|run| list(&run["rows"]));
 
-        for row in rows.filter(|row| row.get("headline").is_some()) {
-            assert!(!row["ratio"].is_null(), "{} has no figure; run benches/page again", row["name"]);
+        for row in rows().filter(|row| row.get("headline").is_some()) {
+            let ring = row["headline"].get("ring").map(|name| rows().find(|other| other["name"] == *name));
+            for row in [row, ring.unwrap_or(Some(row)).expect("the row of the ring exists")] {
+                assert!(!row["ratio"].is_null(), "{} has no figure; run benches/page again", row["name"]);
+            }
         }
     }
 

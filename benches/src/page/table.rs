@@ -27,19 +27,23 @@ pub(super) fn markdown(runs: &Value) -> String {
     format!("{table}\n{}", machines(list(runs)))
 }
 
-/// The rows that have a `headline`, which names the measured `call` and its `work`. It can have a longer name for the `peer`.
+/// The rows that have a `headline`, in the order of its `place`. It says the `work` in plain words, and can have another name for the
+/// `peer`. Its `ring` is the name of the row that does the same work through io_uring.
 pub(super) fn for_readme(runs: &Value) -> String {
-    let mut table = "| measured call | work | kraftlog | compared with | ratio |\n\
-                     | --- | --- | ---: | --- | ---: |\n"
+    let rows = || list(runs).iter().flat_map(shown_rows);
+    let mut headlines = Vec::from_iter(rows().filter_map(|row| Some((row, row.get("headline")?))));
+    headlines.sort_by_key(|(_, headline)| headline["place"].as_u64());
+
+    let mut table = "| work | kraftlog | compared with | ratio | through io_uring |\n\
+                     | --- | ---: | --- | ---: | ---: |\n"
         .to_owned();
-
-    for row in list(runs).iter().flat_map(shown_rows) {
-        let Some(headline) = row.get("headline") else { continue };
-        let [call, work] = ["call", "work"].map(|key| text(headline, key));
+    for (row, headline) in headlines {
+        let (work, ours) = (text(headline, "work"), rate_of(row, "ours"));
         let peer = headline["peer"].as_str().unwrap_or(text(row, "peer"));
-        let (ours, (_, ratio)) = (rate_of(row, "ours"), ratio(row));
+        let ring_row = rows().find(|other| other["name"] == headline["ring"]);
+        let ring = ring_row.map(|row| ratio(row).1).unwrap_or_default();
 
-        table += &format!("| `{call}` | {work} | {ours} | {peer} | {ratio} |\n");
+        table += &format!("| {work} | {ours} | {peer} | {} | {ring} |\n", ratio(row).1);
     }
     table
 }
@@ -71,8 +75,9 @@ fn rate_of(row: &Value, side: &str) -> String {
     row[side].as_f64().map_or("-".to_owned(), |value| rate(value, text(row, "unit")))
 }
 
-/// `unit` is, for example, `/s` or `B/s`.
+/// `unit` is, for example, `/s` or `B/s`. With ` ms`, this is the time of one operation instead.
 fn rate(value: f64, unit: &str) -> String {
+    let value = if unit == " ms" { 1e3 / value } else { value };
     let (value, prefix) = if value.round() >= 1e6 { (value / 1e6, " M") } else { (value, "") };
     let decimals = usize::from(value < 100.0) + usize::from(value < 10.0);
     let mut number = format!("{value:.decimals$}");

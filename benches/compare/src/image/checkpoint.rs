@@ -1,8 +1,8 @@
 //! The checkpoints that the sides load. As in one of Kafka, neither the ids nor the names of their topics are sorted.
 
-use kraftlog_benches::cluster;
 use kraftlog_benches::input::{self, Records};
 use kraftlog_benches::subject::Subject;
+use kraftlog_benches::{cluster, crowd};
 use kraftlog_codecs::features::{METADATA_VERSION, MetadataVersion};
 use kraftlog_codecs::metadata::{ArrayBuf, FeatureLevelRecord, PartitionRecord, TopicRecord};
 use kraftlog_codecs::uuid::Uuid;
@@ -26,21 +26,35 @@ pub(crate) enum Shape {
 }
 
 pub(crate) fn write(base: &Path, shape: Shape, partitions: i32) -> PathBuf {
-    let log = Subject::create(base, &format!("{shape:?}-{partitions}"), BackendChoice::Auto);
+    if shape == Shape::Mixed {
+        return write_records(base, cluster::mixed(partitions));
+    }
+
+    let mut random = fastrand::Rng::with_seed(1);
+    let (count, factor) = if shape == Shape::MostReplicas { (1, REPLICAS_MAX as i32) } else { (50, 3) };
+    let topics = (0..partitions / count).map(|_| topic(&mut random, shape, (count, factor)));
+    write_records(base, std::iter::once(features()).chain(topics))
+}
+
+/// It has only entries of one kind.
+pub(crate) fn write_kind(base: &Path, api_key: i16, entries: i32) -> PathBuf {
+    write_records(base, [features(), crowd::entries(api_key, 0..entries)].into_iter())
+}
+
+fn write_records(base: &Path, records: impl Iterator<Item = Records>) -> PathBuf {
+    let log = Subject::create(base, "checkpoint", BackendChoice::Auto);
     log.append_durably(input::batch_of(512));
-    let checkpoint = if shape == Shape::Mixed {
-        log.write_checkpoint_of(cluster::mixed(partitions))
-    } else {
-        let (mut features, mut random) = (Records::default(), fastrand::Rng::with_seed(1));
-        let version =
-            FeatureLevelRecord { name: METADATA_VERSION, feature_level: VERSION.0, ..Default::default() };
-        features.add(0, version.into());
-        let (count, factor) = if shape == Shape::MostReplicas { (1, REPLICAS_MAX as i32) } else { (50, 3) };
-        let topics = (0..partitions / count).map(|_| topic(&mut random, shape, (count, factor)));
-        log.write_checkpoint_of(std::iter::once(features).chain(topics))
-    };
+    let checkpoint = log.write_checkpoint_of(records);
     log.close();
     checkpoint.path
+}
+
+fn features() -> Records {
+    let version =
+        FeatureLevelRecord { name: METADATA_VERSION, feature_level: VERSION.0, ..Default::default() };
+    let mut features = Records::default();
+    features.add(0, version.into());
+    features
 }
 
 fn topic(random: &mut fastrand::Rng, shape: Shape, (partitions, factor): (i32, i32)) -> Records {

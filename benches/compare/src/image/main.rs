@@ -11,7 +11,8 @@
 //!
 //! - *Restart of a voter*: from `MemberBuilder::start` until its loader has the image of the snapshot that it has
 //!   written itself. Kafka only loads that file.
-//! - *Checkpoint to image*: from a file in the page cache to an image that can be read, with checksums.
+//! - *Checkpoint to image*: from a file in the page cache to an image that can be read, with checksums. Some
+//!   checkpoints have no partitions, but 500,000 entries of another kind.
 //! - *Decoding alone*: the loader's reader checks that file, decodes every record, and keeps nothing.
 //! - *A new image after one change*: 100,000 leader changes, each in another topic than the one before. The
 //!   time of kraftlog also includes decoding the record and freeing the old image.
@@ -38,8 +39,8 @@ mod tables;
 
 use checkpoint::Shape;
 use kraftlog_benches::place::{self, must};
-use kraftlog_benches::quorum::Restart;
-use kraftlog_benches::{cluster, page, subject};
+use kraftlog_benches::quorum::{Restart, Way};
+use kraftlog_benches::{cluster, crowd, page, subject};
 use peer::Peer;
 use run::Run;
 use std::path::Path;
@@ -48,6 +49,8 @@ use tables::{Measured, Results};
 
 const KAFKA: &str = "4.4.0";
 const PARTITIONS: i32 = 1_000_000;
+/// The entries of a checkpoint that has only one kind of them.
+const KIND_ENTRIES: i32 = 500_000;
 const LOG_CHANGES: usize = 100_000;
 /// Runs in which the JVM compiles the code that is used most, and gets the pages of its heap. They do not count.
 const WARM_UP_RUNS: usize = 5;
@@ -65,13 +68,18 @@ fn main() -> ExitCode {
             println!("decode={}", run::decode(Path::new(file)));
             return ExitCode::SUCCESS;
         }
-        ["--restart", dir] => {
-            println!("{}", run::restart(Path::new(dir)));
+        ["--load", file] => {
+            println!("{}", run::load(Path::new(file)));
+            return ExitCode::SUCCESS;
+        }
+        ["--restart", dir, way] => {
+            let way = Way::available().into_iter().find(|one| one.name() == way).expect("an available way");
+            println!("{}", run::restart(Path::new(dir), way));
             return ExitCode::SUCCESS;
         }
         _ => {
             eprintln!(
-                "usage: image [--quick | --once CHECKPOINT [LOG] | --decode CHECKPOINT | --restart DIR]"
+                "usage: image [--quick | --once CHECKPOINT [LOG] | --decode CHECKPOINT | --load CHECKPOINT]"
             );
             return ExitCode::from(2);
         }
@@ -90,7 +98,8 @@ fn main() -> ExitCode {
 fn compare(rounds: usize) -> Option<Results> {
     let peer = &mut Peer::start(KAFKA, &["image".as_ref()]);
     Some(Results {
-        restart: restart(peer, rounds)?,
+        restarts: restarts(peer, rounds)?,
+        kinds: kinds(peer, rounds)?,
         mixed: measure(peer, Shape::Mixed, PARTITIONS, rounds)?,
         uniform: measure(peer, Shape::Uniform, PARTITIONS, rounds)?,
         tenfold: measure(peer, Shape::Mixed, 10 * PARTITIONS, rounds)?,
@@ -101,21 +110,48 @@ fn compare(rounds: usize) -> Option<Results> {
     })
 }
 
-/// The sides take turns, as in [`measure`].
-fn restart(peer: &mut Peer, rounds: usize) -> Option<Measured> {
+/// One result for each way of ours.
+fn restarts(peer: &mut Peer, rounds: usize) -> Option<Vec<(&'static str, Measured)>> {
     eprintln!("restart, {PARTITIONS} partitions");
     let dir = place::fresh(place::beside_program());
     let file = Restart::prepare(dir.path(), PARTITIONS as usize);
-    let this = must(std::env::current_exe(), &file);
+
+    let restart = |way: Way| {
+        let arguments = ["--restart".as_ref(), dir.path(), way.name().as_ref()];
+        Some((way.name(), loads(peer, &file, &arguments, PARTITIONS, rounds)?))
+    };
+    Way::available().into_iter().map(restart).collect()
+}
+
+/// One result for each kind of entry.
+fn kinds(peer: &mut Peer, rounds: usize) -> Option<Vec<(&'static str, Measured)>> {
+    let load = |(kind, api_key)| {
+        eprintln!("{KIND_ENTRIES} {kind}");
+        let dir = place::fresh(place::beside_program());
+        let file = checkpoint::write_kind(dir.path(), api_key, KIND_ENTRIES);
+        Some((kind, loads(peer, &file, &["--load".as_ref(), &file], 0, rounds)?))
+    };
+    crowd::KINDS.into_iter().map(load).collect()
+}
+
+/// Kafka loads the file, in turn with a new process of ours that gets the `arguments`.
+fn loads(
+    peer: &mut Peer,
+    file: &Path,
+    arguments: &[&Path],
+    partitions: i32,
+    rounds: usize,
+) -> Option<Measured> {
+    let this = must(std::env::current_exe(), file);
 
     let (mut kafka, mut ours) = (Vec::new(), Vec::new());
     for _ in 0..WARM_UP_RUNS + rounds {
-        kafka.push(Run::parse(&peer.ask(&file.display().to_string())?, PARTITIONS));
-        ours.push(Run::parse(&output(&this, &["--restart".as_ref(), dir.path()]), PARTITIONS));
+        kafka.push(Run::parse(&peer.ask(&file.display().to_string())?, partitions));
+        ours.push(Run::parse(&output(&this, arguments), partitions));
     }
 
     let [kafka, ours] = [kafka, ours].map(|runs| Run::median(&runs[WARM_UP_RUNS..]));
-    Some(Measured { partitions: PARTITIONS, kafka: Some(kafka), ours })
+    Some(Measured { partitions, kafka: Some(kafka), ours })
 }
 
 /// The sides take turns, so that a change in the speed of the machine affects all of them.

@@ -58,9 +58,15 @@ pub(crate) fn measure(path: &Path, log: Option<&Path>) -> String {
 }
 
 /// Restarts the voter in `dir`, and returns the line for [`Run::parse`]. The process must be new, as after a real restart.
-pub(crate) fn restart(dir: &Path) -> String {
-    let Restarted { spent, partitions } = Restart::of(dir, Way::Default).measure();
+pub(crate) fn restart(dir: &Path, way: Way) -> String {
+    let Restarted { spent, partitions } = Restart::of(dir, way).measure();
     format!("partitions={partitions} load={}", spent.wall.as_secs_f64())
+}
+
+/// Only loads the file, and returns the line for [`Run::parse`].
+pub(crate) fn load(path: &Path) -> String {
+    let (spent, image) = clock::once(|| subject::load_image(path, subject::processors()));
+    format!("partitions={} load={}", image.topics().partition_count(), spent.wall.as_secs_f64())
 }
 
 /// The time to read, check, and decode the file on two threads.

@@ -12,7 +12,10 @@ pub(crate) struct Measured {
 }
 
 pub(crate) struct Results {
-    pub(crate) restart: Measured,
+    /// By the name of our way.
+    pub(crate) restarts: Vec<(&'static str, Measured)>,
+    /// By the kind of the entries.
+    pub(crate) kinds: Vec<(&'static str, Measured)>,
     pub(crate) mixed: Measured,
     pub(crate) uniform: Measured,
     pub(crate) tenfold: Measured,
@@ -23,17 +26,25 @@ pub(crate) struct Results {
 }
 
 impl Results {
-    pub(crate) fn figures(&self, kafka_version: &str) -> [Figure; 3] {
+    pub(crate) fn figures(&self, kafka_version: &str) -> Vec<Figure> {
         let (peer, partitions) = (format!("Kafka {kafka_version}"), f64::from(self.mixed.partitions));
-        [
-            ("restart", &self.restart, "load", partitions),
-            ("partitions per MiB", &self.mixed, "bytes", partitions * f64::from(1 << 20)),
-            ("changes per second", &self.mixed, "replay", crate::LOG_CHANGES as f64),
-        ]
-        .map(|(name, input, cost, work)| {
+        let figure = |name: &str, input: &Measured, cost, work| {
             let sides = [&input.ours, input.kafka.as_ref().expect("Kafka has run")];
             Figure::of_costs(name, &peer, work, sides.map(|side| side.get(cost)))
-        })
+        };
+
+        let mut figures = vec![
+            figure("partitions per MiB", &self.mixed, "bytes", partitions * f64::from(1 << 20)),
+            figure("changes per second", &self.mixed, "replay", crate::LOG_CHANGES as f64),
+        ];
+        figures.extend(self.loads().map(|(name, input)| figure(&name, input, "load", 1.0)));
+        figures
+    }
+
+    /// The inputs that are only loaded, with the names of their rows.
+    fn loads(&self) -> impl Iterator<Item = (String, &Measured)> {
+        let restarts = self.restarts.iter().map(|(way, input)| (format!("restart of a voter, {way}"), input));
+        restarts.chain(self.kinds.iter().map(|(kind, input)| (format!("checkpoint of {kind}"), input)))
     }
 
     pub(crate) fn markdown(&self, kafka_version: &str) -> String {
@@ -49,8 +60,9 @@ impl Results {
         };
         let each = |bytes| format!("{:.1} B", bytes / f64::from(crate::PARTITIONS));
         let (load, decode) = (ours.get("load"), ours.get("decode"));
+        let loads = self.loads().map(|(name, input)| with_kafka(&name, input, "load", time, "- | -"));
         let rows = [
-            with_kafka("restart of a voter", &self.restart, "load", time, "- | -"),
+            loads.collect(),
             with_kafka("checkpoint to image", mixed, "load", time, "10 | 20"),
             with_kafka("the same, uniform input", uniform, "load", time, "- | -"),
             row(

@@ -40,5 +40,10 @@ impl Log for Fjall {
         self.batches.iter().map(|entry| must(entry.value(), &self.path).len() as u64).sum()
     }
 
+    fn read_one(&self, random: u64) -> u64 {
+        let key = (random % self.next.load(Ordering::Relaxed)).to_be_bytes();
+        must(self.batches.get(key), &self.path).expect("the key exists").len() as u64
+    }
+
     fn close(self: Box<Self>) {}
 }

@@ -1,6 +1,7 @@
 //! kraftlog with its default options. An append returns when its batch is durable.
 
 use super::Log;
+use kraftlog::Offset;
 use kraftlog_benches::subject::Subject;
 use kraftlog_io::BackendChoice;
 use std::path::Path;
@@ -25,6 +26,10 @@ impl Log for Kraftlog {
 
     fn read(&self) -> u64 {
         self.0.read_all()
+    }
+
+    fn read_one(&self, random: u64) -> u64 {
+        self.0.read_one(Offset((random % self.0.end_offset().0.cast_unsigned()).cast_signed()))
     }
 
     fn close(self: Box<Self>) {

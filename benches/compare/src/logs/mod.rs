@@ -4,6 +4,7 @@ mod fjall;
 mod kraftlog;
 mod okaywal;
 mod raft_engine;
+mod raft_log;
 mod redb;
 
 use std::path::Path;
@@ -19,6 +20,9 @@ pub(crate) trait Log: Sync {
     /// Reads all batches. Returns the number of bytes.
     fn read(&self) -> u64;
 
+    /// Reads one batch of the first client, which `random` chooses. Returns the number of bytes.
+    fn read_one(&self, random: u64) -> u64;
+
     /// Closes the log cleanly.
     fn close(self: Box<Self>);
 }
@@ -30,12 +34,16 @@ pub(crate) type Open = fn(&Path) -> Box<dyn Log>;
 pub(crate) const OURS: Open = kraftlog::open;
 
 /// The names of the other crates, and how to open them.
-pub(crate) const RIVALS: [(&str, Open); 4] = [
+pub(crate) const RIVALS: [(&str, Open); 5] = [
     ("raft-engine", raft_engine::open),
+    ("raft-log", raft_log::open),
     ("okaywal", okaywal::open),
     ("fjall", fjall::open),
     ("redb", redb::open),
 ];
+
+/// This one cannot find an entry by its number, so it has no `read_one`.
+pub(crate) const WITHOUT_INDEX: &str = "okaywal";
 
 /// The version of a crate in `Cargo.lock`.
 pub(crate) fn version(name: &str) -> &'static str {
@@ -60,6 +68,7 @@ mod tests {
             for _ in 0..2 {
                 let log = open(dir.path());
                 assert_eq!(log.read(), 8 * 3 * 2 * batch.len() as u64, "{name}");
+                assert!(name == WITHOUT_INDEX || log.read_one(u64::MAX) == batch.len() as u64, "{name}");
                 log.close();
             }
         }

@@ -60,6 +60,10 @@ impl Log for Okaywal {
         self.bytes.load(Ordering::Relaxed)
     }
 
+    fn read_one(&self, _random: u64) -> u64 {
+        unreachable!("it has no index")
+    }
+
     fn close(self: Box<Self>) {
         must(self.log.shutdown(), &self.path);
     }

@@ -77,5 +77,11 @@ impl Log for RaftEngine {
         bytes
     }
 
+    fn read_one(&self, random: u64) -> u64 {
+        let index = 1 + random % (self.next[0].load(Ordering::Relaxed) - 1);
+        let entry = must(self.engine.get_entry::<Entries>(0, index), &self.path);
+        entry.expect("the index exists").get_string_value().len() as u64
+    }
+
     fn close(self: Box<Self>) {}
 }

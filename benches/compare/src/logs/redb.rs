@@ -5,7 +5,7 @@
 
 use super::Log;
 use kraftlog_benches::place::must;
-use redb::{Database, ReadableDatabase, ReadableTable, TableDefinition};
+use redb::{Database, ReadableDatabase, ReadableTable, ReadableTableMetadata, TableDefinition};
 use std::path::{Path, PathBuf};
 
 const BATCHES: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("batches");
@@ -40,6 +40,13 @@ impl Log for Redb {
         let batches = must(reads.open_table(BATCHES), &self.path);
         let all = must(batches.iter(), &self.path);
         all.map(|entry| must(entry, &self.path).1.value().len() as u64).sum()
+    }
+
+    fn read_one(&self, random: u64) -> u64 {
+        let reads = must(self.database.begin_read(), &self.path);
+        let batches = must(reads.open_table(BATCHES), &self.path);
+        let key = random % must(batches.len(), &self.path);
+        must(batches.get(key), &self.path).expect("the key exists").value().len() as u64
     }
 
     fn close(self: Box<Self>) {}

@@ -28,11 +28,13 @@ mod raft_writer;
 mod store;
 
 use event::Event;
+use kraftlog_benches::clock::{Spent, shown};
 use kraftlog_benches::guard::{Guard, MOVED};
+use kraftlog_benches::machine;
 use kraftlog_benches::page::{Figure, Selection};
+use kraftlog_benches::pairs::{self, Pairs};
 use kraftlog_benches::place::{self, in_new_dir};
 use kraftlog_benches::quorum::{Length, Quorum, Row, Way};
-use kraftlog_benches::{clock::Spent, machine, pairs};
 use raft_log::RaftEngine;
 use std::path::Path;
 use std::process::ExitCode;
@@ -97,9 +99,10 @@ fn main() -> ExitCode {
         }
     }
 
-    if let Some(part) = logs {
-        logs::compare(base, length, &part);
-    }
+    figures.extend(logs::compare(base, length, |name| match &page {
+        Some(page) => page.contains(name, logs::PEER),
+        None => logs.as_ref().is_some_and(|part| name.contains(part)),
+    }));
     for event in events {
         event.run(base, &ways);
     }
@@ -142,16 +145,29 @@ fn parse(mut words: impl Iterator<Item = String>) -> Option<Options> {
     options.page.is_none().then_some(options)
 }
 
-/// Returns a figure for each of our sides, or none if the speed of the disk has changed.
 fn compare(base: &Path, their_row: Row, sides: &[(Row, Way)], length: Length) -> Vec<Figure> {
     let ours = |&(row, way): &(Row, Way)| our_turn(base, row, way, length);
     let theirs = || raft_quorum::best_turn::<RaftEngine>(base, their_row, 0, length);
-    let (results, moved) = Guard::new(base).watch(|| pairs::rotate(ROUNDS, sides, ours, theirs));
+
+    let names = sides.iter().map(|&(row, way)| name(row, way));
+    valid_figures(base, names, PEER, their_row.records, || pairs::rotate(ROUNDS, sides, ours, theirs))
+}
+
+/// Prints a figure for each name. Returns none of them if the speed of the disk has changed.
+fn valid_figures<P: IntoIterator<Item = Pairs>>(
+    base: &Path,
+    names: impl IntoIterator<Item = String>,
+    peer: &str,
+    work: usize,
+    measure: impl FnOnce() -> P,
+) -> Vec<Figure> {
+    let (results, moved) = Guard::new(base).watch(measure);
 
     let mut figures = Vec::new();
-    for (&(row, way), pairs) in sides.iter().zip(&results) {
-        let figure = Figure::of_pairs(&name(row, way), PEER, row.records as f64, pairs);
-        println!("{}: {:.2} times as fast as {PEER}", figure.name, figure.ratio);
+    for (name, pairs) in names.into_iter().zip(results) {
+        let figure = Figure::of_pairs(&name, peer, work as f64, &pairs);
+        let [ours, theirs] = [pairs.ours.wall, pairs.theirs.wall].map(shown);
+        println!("{name}: {:.2} times as fast as {peer}; {ours} and {theirs}", figure.ratio);
         figures.push(figure);
     }
 

@@ -35,9 +35,20 @@ const MEMORY_ALLOWANCE_MIB: u64 = 16;
 const LAG_ALLOWANCE_RECORDS: u64 = 1_000_000;
 
 /// With less, a half has no sample.
-pub(crate) const SECONDS_MIN: u64 = 2 * SAMPLE_SECONDS;
+const SECONDS_MIN: u64 = 2 * SAMPLE_SECONDS;
 
-pub(crate) fn run(seconds: u64) -> ExitCode {
+fn main() -> ExitCode {
+    let words = Vec::from_iter(std::env::args().skip(1));
+    if let [seconds] = &words[..]
+        && let Ok(seconds @ SECONDS_MIN..) = seconds.parse()
+    {
+        return run(seconds);
+    }
+    eprintln!("usage: soak SECONDS (at least {SECONDS_MIN})");
+    ExitCode::from(2)
+}
+
+fn run(seconds: u64) -> ExitCode {
     let dir = place::fresh(place::beside_program());
     println!("{}", machine::describe(dir.path()));
 
