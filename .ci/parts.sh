@@ -52,17 +52,16 @@ kafka_parts() {
     part rescued 12 "Kafka starts on 30 results of repair and restore" with_seeds 0..90 operators/tests/start/rescued
 
     part s3 2 "Backups in a real S3 server; the requests of an observer in stores of 500 and 50,000 backups" backups_in_s3
-    part newer-kafka 8 "Backups continue behind a proxy that adds unknown records and tags" with KAFKA= interop observe 'newer/*' 4.4.0
+    part newer-kafka 8 "Backups continue behind a proxy that adds unknown records and tags" \
+        with KAFKA= OBSERVE_SECONDS= interop observe 'newer/*' 4.4.0
     part undo 16 "History and revert on clusters of Kafka 4.4.0 and 3.9.1" interop undo '*' 4.4.0 3.9.1
-    part observe 10 "Observers follow Kafka 4.4.0 and 3.9.1" interop observe '[!ln]*' 4.4.0 3.9.1
-    part soak 10 "An observer runs beside a busy quorum" with "OBSERVE_SECONDS=${OBSERVE_SECONDS:-600}" interop observe long-run 4.4.0
+    part observe 10 "Observers follow Kafka 4.4.0 and 3.9.1" with OBSERVE_SECONDS= interop observe '[!ln]*' 4.4.0 3.9.1
+    part observe-long 10 "An observer runs beside a busy quorum" with KAFKA= "OBSERVE_SECONDS=${OBSERVE_SECONDS:-600}" interop observe long-run 4.4.0
     part client-verdicts 4 "Renews Kafka's verdicts on client files" with_checked_programs operators/tests/clients/renew
 }
 
 machine_parts() {
-    # shellcheck disable=SC2086 # They are several words.
-    part without-uring 20 "The tests of the engine and the tools with each kind of obstacle to io_uring" \
-        with_seeds 0.. tests/without-uring ${OBSTACLES:-eperm kill silent memlock}
+    part without-uring 30 "The tests of the engine and the tools with each kind of obstacle to io_uring" with_seeds 0.. tests/without-uring
     part slow-disk 2 "A timer ticks beside a log whose disk takes 200 ms for each call" tests/slow-disk
     part cluster-ports 5 "With 1,000 local ports, the example cluster makes 20,000 commits without an election" tests/cluster/run ports
     part instructions 15 "Decode, encode, append, and a leader's commit stay within their instructions" instructions
@@ -167,7 +166,7 @@ backups() {
 
 backups_in_s3() {
     test_crate kraftlog-cli --test behaviour backup::cost --no-capture --run-ignored=all
-    try_weed || not_run "backups in S3 (SeaweedFS is missing; install it or micromamba)"
+    try_weed || { echo "not run: backups in S3 (SeaweedFS is missing; install it or micromamba)" && return; }
     test_crate kraftlog-cli --test behaviour -- --ignored backup::s3
 }
 

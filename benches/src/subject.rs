@@ -104,25 +104,20 @@ impl Subject {
         Subject { path: path.to_path_buf(), epoch: log.last_epoch(), log }
     }
 
-    /// Reads the log from start to end and checks the CRC of each batch. Returns the number of bytes.
+    /// Reads the log from start to end, which checks the CRC of each batch. Returns the number of bytes.
     pub fn read_all(&self) -> u64 {
         let (mut next, mut bytes) = (self.log.start_offset(), 0);
         while next < self.log.end_offset() {
             let read = must(block_on(self.log.read(next, Isolation::Uncommitted, READ_BYTES)), &self.path);
-            let mut rest = &read.bytes[..];
-            while !rest.is_empty() {
-                rest = &rest[must(Batch::check(rest), &self.path).header().size()..];
-            }
             next = read.next;
             bytes += read.bytes.len() as u64;
         }
         bytes
     }
 
-    /// Reads the batch that has this offset, and checks its CRC. Returns the number of bytes.
+    /// Reads the batch that has this offset, which checks its CRC. Returns the number of bytes.
     pub fn read_one(&self, offset: Offset) -> u64 {
-        let read = must(block_on(self.log.read(offset, Isolation::Uncommitted, 1)), &self.path);
-        must(Batch::check(&read.bytes), &self.path).header().size() as u64
+        must(block_on(self.log.read(offset, Isolation::Uncommitted, 1)), &self.path).bytes.len() as u64
     }
 
     /// Starts a thread that reads each batch as soon as it can be read, as a fetch of a follower does. It ends when the log

@@ -15,6 +15,7 @@ use tempfile::TempDir;
 
 /// The log that is read and opened again has this many MiB, in batches of 4 KiB.
 const LOG_MIB: usize = 256;
+const BATCHES_IN_A_MIB: usize = 256;
 const ROUNDS: usize = 8;
 /// The random reads in one turn.
 const READS: usize = 100_000;
@@ -22,10 +23,13 @@ const READS: usize = 100_000;
 /// Opens a closed log, opens and reads it, and reads single batches.
 pub(crate) fn files(table: &mut Table<'_>, base: &Path) {
     let rounds = table.rounds(ROUNDS);
-    let our_dir = LazyCell::new(|| filled(base, OURS));
+    let our_dir = LazyCell::new(|| filled(base, OURS, BATCHES_IN_A_MIB));
+    // raft-engine reads all entries of an append to get one of them. So for single reads, each append has one batch.
+    let our_singles = LazyCell::new(|| filled(base, OURS, 1));
 
     for (rival, open) in RIVALS {
-        let their_dir = LazyCell::new(|| filled(base, open));
+        let their_dir = LazyCell::new(|| filled(base, open, BATCHES_IN_A_MIB));
+        let their_singles = LazyCell::new(|| filled(base, open, 1));
 
         for (what, unit, is_read) in
             [("open", Unit::Time, false), ("open and read", Unit::Bytes(1 << 20), true)]
@@ -38,8 +42,8 @@ pub(crate) fn files(table: &mut Table<'_>, base: &Path) {
 
         if rival != WITHOUT_INDEX {
             table.add("random read of 4 KiB", rival, Unit::Rate(1), || {
-                let ours = || random_reads(our_dir.path(), OURS);
-                Pairs::of(&pairs::in_turn(rounds, ours, || random_reads(their_dir.path(), open)))
+                let ours = || random_reads(our_singles.path(), OURS);
+                Pairs::of(&pairs::in_turn(rounds, ours, || random_reads(their_singles.path(), open)))
             });
         }
     }
@@ -63,11 +67,13 @@ pub(crate) fn snapshot(table: &mut Table<'_>, base: &Path, kafka: &mut Kafka) {
 }
 
 /// A new directory with a closed log of [`LOG_MIB`].
-fn filled(base: &Path, open: Open) -> TempDir {
+fn filled(base: &Path, open: Open, batches_in_an_append: usize) -> TempDir {
     let dir = must(tempfile::tempdir_in(base), base);
-    let (log, batch) = (open(dir.path()), input::batch_of(4096));
+    let (log, batch) = (open(dir.path()), input::batch_of((1 << 20) / BATCHES_IN_A_MIB));
 
-    (0..LOG_MIB).for_each(|_| log.append(0, &batch, (1 << 20) / batch.len()));
+    for _ in 0..LOG_MIB * BATCHES_IN_A_MIB / batches_in_an_append {
+        log.append(0, &batch, batches_in_an_append);
+    }
     log.close();
     dir
 }

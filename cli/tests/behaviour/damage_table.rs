@@ -30,6 +30,10 @@ fn each_damage_is_named_and_then_repaired_with_an_undo_or_refused() {
     };
     let lines = Vec::from_iter(table.lines().filter(|line| line.starts_with(char::is_alphabetic)));
     assert!(lines.len() >= 40);
+    for (name, _) in FOUND {
+        assert!(lines.iter().any(|line| line.starts_with(&format!("{name} |"))), "{name} is no row");
+    }
+
     for line in lines {
         let [name, finding, repair, commands] = Vec::from_iter(line.splitn(4, " | "))[..] else {
             panic!("{line}")

@@ -1,6 +1,5 @@
 //! The tests across crates that can share a process. Each program beside this folder needs one of its own.
 
-#[cfg(target_os = "linux")]
 mod bounded;
 mod builds;
 mod dependencies;
@@ -14,7 +13,6 @@ mod hostile_codecs;
 mod kafka_tests;
 mod layers;
 mod links;
-#[cfg(target_os = "linux")]
 mod mistakes;
 mod not_run;
 mod repository;

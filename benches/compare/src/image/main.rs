@@ -79,7 +79,7 @@ fn main() -> ExitCode {
         }
         _ => {
             eprintln!(
-                "usage: image [--quick | --once CHECKPOINT [LOG] | --decode CHECKPOINT | --load CHECKPOINT]"
+                "usage: image [--quick | --once CHECKPOINT [LOG] | --decode CHECKPOINT | --load CHECKPOINT | --restart DIR WAY]"
             );
             return ExitCode::from(2);
         }
@@ -116,11 +116,9 @@ fn restarts(peer: &mut Peer, rounds: usize) -> Option<Vec<(&'static str, Measure
     let dir = place::fresh(place::beside_program());
     let file = Restart::prepare(dir.path(), PARTITIONS as usize);
 
-    let restart = |way: Way| {
-        let arguments = ["--restart".as_ref(), dir.path(), way.name().as_ref()];
-        Some((way.name(), loads(peer, &file, &arguments, PARTITIONS, rounds)?))
-    };
-    Way::available().into_iter().map(restart).collect()
+    let ways = Vec::from_iter(Way::available().into_iter().map(Way::name));
+    let sides = Vec::from_iter(ways.iter().map(|way| vec!["--restart".as_ref(), dir.path(), way.as_ref()]));
+    Some(ways.iter().copied().zip(loads(peer, &file, &sides, PARTITIONS, rounds)?).collect())
 }
 
 /// One result for each kind of entry.
@@ -129,29 +127,35 @@ fn kinds(peer: &mut Peer, rounds: usize) -> Option<Vec<(&'static str, Measured)>
         eprintln!("{KIND_ENTRIES} {kind}");
         let dir = place::fresh(place::beside_program());
         let file = checkpoint::write_kind(dir.path(), api_key, KIND_ENTRIES);
-        Some((kind, loads(peer, &file, &["--load".as_ref(), &file], 0, rounds)?))
+        Some((kind, loads(peer, &file, &[vec!["--load".as_ref(), &file]], 0, rounds)?.pop()?))
     };
     crowd::KINDS.into_iter().map(load).collect()
 }
 
-/// Kafka loads the file, in turn with a new process of ours that gets the `arguments`.
+/// Kafka loads the file, in turn with a new process for each of our `sides`, which are its arguments.
 fn loads(
     peer: &mut Peer,
     file: &Path,
-    arguments: &[&Path],
+    sides: &[Vec<&Path>],
     partitions: i32,
     rounds: usize,
-) -> Option<Measured> {
+) -> Option<Vec<Measured>> {
     let this = must(std::env::current_exe(), file);
 
-    let (mut kafka, mut ours) = (Vec::new(), Vec::new());
+    let (mut kafka, mut ours) = (Vec::new(), Vec::from_iter(sides.iter().map(|_| Vec::new())));
     for _ in 0..WARM_UP_RUNS + rounds {
         kafka.push(Run::parse(&peer.ask(&file.display().to_string())?, partitions));
-        ours.push(Run::parse(&output(&this, arguments), partitions));
+        for (arguments, runs) in sides.iter().zip(&mut ours) {
+            runs.push(Run::parse(&output(&this, arguments), partitions));
+        }
     }
 
-    let [kafka, ours] = [kafka, ours].map(|runs| Run::median(&runs[WARM_UP_RUNS..]));
-    Some(Measured { partitions, kafka: Some(kafka), ours })
+    let median = |runs: &[Run]| Run::median(&runs[WARM_UP_RUNS..]);
+    Some(
+        ours.iter()
+            .map(|runs| Measured { partitions, kafka: Some(median(&kafka)), ours: median(runs) })
+            .collect(),
+    )
 }
 
 /// The sides take turns, so that a change in the speed of the machine affects all of them.

@@ -66,6 +66,10 @@ pub(crate) fn restart(dir: &Path, way: Way) -> String {
 /// Only loads the file, and returns the line for [`Run::parse`].
 pub(crate) fn load(path: &Path) -> String {
     let (spent, image) = clock::once(|| subject::load_image(path, subject::processors()));
+    // The file also has the headers of its records.
+    let (kept_bytes, file_bytes) = (subject::write_records(&image) as u64, must(path.metadata(), path).len());
+    assert!(2 * kept_bytes > file_bytes, "the image has only {kept_bytes} of {file_bytes} bytes");
+
     format!("partitions={} load={}", image.topics().partition_count(), spent.wall.as_secs_f64())
 }
 

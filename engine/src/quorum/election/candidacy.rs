@@ -5,7 +5,7 @@
 //! A voter with a slow disk stores its vote after the timeout of the request. So a candidate that has lost
 //! for lack of answers asks again in the same epoch. `progress.rs` keeps the others from leaving it.
 //!
-//! Kafka takes the next epoch in that case. It also calls `fsync` on the thread that answers requests, so a node with a slow disk is
+//! A Kafka candidate without answers takes the next epoch. It also calls `fsync` on the thread that answers requests, so a node with a slow disk is
 //! silent. Here, a node whose writes take 500 ms or more grants no pre-vote, and campaigns only if it is the only voter.
 
 use super::round::Round;

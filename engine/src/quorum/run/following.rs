@@ -3,8 +3,8 @@
 //! The timer begins again when the leader serves a fetch, and when the election changes. An answer to a probe counts
 //! only for a period. A repeated announcement does not, because the node may be unable to fetch from its sender.
 //!
-//! Unlike in Kafka, a follower waits for up to a quarter of the election timeout after its fetch timeout. After it has granted a
-//! pre-vote, it waits for one election timeout before its own campaign.
+//! Unlike in Kafka, a follower waits for up to a quarter of the election timeout after its fetch timeout, before it campaigns.
+//! After it has granted a pre-vote, it waits for one election timeout before its own campaign.
 
 use super::context::{Calls, Context, first_of};
 use super::fetching;
