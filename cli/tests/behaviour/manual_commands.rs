@@ -7,6 +7,7 @@
 //! A command that no entry of [`CASES`] describes fails the test. Of the other programs, only the lines that
 //! copy the directories of a deleted topic are run.
 
+use super::backup::RECIPIENT;
 use super::support::{Place, Ran};
 use std::process::{Command, Stdio};
 
@@ -117,6 +118,7 @@ const CASES: &[Case] = &[
     case(&["kraftlog diff", "/backups"], "").before("back_up"),
     case(&["kraftlog diff"], ""),
     case(&["kraftlog dump"], "TOPIC_RECORD"),
+    case(&["kraftlog backup", "--recipient"], "backed up offsets 0 to 195").after("ls backups/*/*.age"),
     case(&["kraftlog backup"], "backed up offsets 0 to 195").after("kraftlog verify backups"),
     case(&["kraftlog verify", "--max-age"], "too old").before("back_up").codes(&[1]),
     case(&["kraftlog verify", "/backups"], "sound").before("back_up"),
@@ -324,7 +326,8 @@ fn run_as_printed(place: &Place, page: &str, command: &str) {
         command.starts_with(case.words[0]) && case.words.iter().all(|word| command.contains(word))
     };
     let case = CASES.iter().find(fits).unwrap_or_else(|| panic!("{page}: add an entry to CASES: {command}"));
-    let line = MAPPED.iter().fold(command.to_owned(), |line, path| line.replace(path, &format!(".{path}")));
+    let with_key = command.replace("age1...", RECIPIENT);
+    let line = MAPPED.iter().fold(with_key, |line, path| line.replace(path, &format!(".{path}")));
     for word in line.split([' ', '=', '>', '<', '"', '\'']) {
         let is_outside = word.starts_with('/') && !word.starts_with("/image") || word.contains("..");
         assert!(!is_outside, "{page}: {word} is outside of the temporary directory: {command}");
