@@ -2,7 +2,7 @@
 //! `README.md` says how the sides differ.
 //!
 //! ```text
-//! image                       everything, up to nine minutes
+//! image                       everything, about ten minutes
 //! image --quick               one run; it only prints
 //! image --once FILE [LOG]     our side alone, for a profiler
 //! ```

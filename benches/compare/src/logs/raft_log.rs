@@ -1,7 +1,7 @@
-//! raft-log, the log of Databend's openraft. `flush` with `sync` calls `fdatasync` on a thread, once for all flushes that wait.
+//! raft-log, the log of Databend's openraft. `flush` with `sync` calls `fdatasync` on a thread.
 //!
-//! By default, that thread first waits a millisecond for more of them. Here the wait is zero. It keeps up to 100,000 entries in
-//! memory, and its open reads them all.
+//! By default, that thread first waits a millisecond for more flushes. Here the wait is zero, which is best for one client. But each
+//! flush then has its own sync, so its rows with several clients say little.
 
 use super::Log;
 use kraftlog_benches::place::must;
