@@ -39,10 +39,8 @@ pub(crate) fn compare(table: &mut Table<'_>, base: &Path, mut kafka: Option<&mut
 
     let batch = input::batch_of(SMALL_BATCH_BYTES);
     for (rival, open) in RIVALS {
-        let [ours, theirs] = [OURS, open].map(|open| {
-            let batch = &batch;
-            move || turn(base, open, batch, 1, IN_FLIGHT)
-        });
+        let ours = || turn(base, OURS, &batch, 1, IN_FLIGHT);
+        let theirs = || turn(base, open, &batch, 1, IN_FLIGHT);
         let what = format!("append 100 B, {IN_FLIGHT} in flight");
         table.add(&what, rival, Unit::Rate(IN_FLIGHT), || pairs::without_rests(rounds, ours, theirs));
     }

@@ -181,12 +181,16 @@ mod tests {
     #[test]
     fn each_row_of_the_readme_has_a_figure() {
         let runs = read_runs();
-        let rows = || list(&runs).iter().flat_map(|run| list(&run["rows"]));
 
-        for row in rows().filter(|row| row.get("headline").is_some()) {
-            let ring = row["headline"].get("ring").map(|name| rows().find(|other| other["name"] == *name));
-            for row in [row, ring.unwrap_or(Some(row)).expect("the row of the ring exists")] {
-                assert!(!row["ratio"].is_null(), "{} has no figure; run benches/page again", row["name"]);
+        for row in list(&runs).iter().flat_map(|run| list(&run["rows"])) {
+            let Some(headline) = row.get("headline") else { continue };
+            assert!(!row["ratio"].is_null(), "{} has no figure; run benches/page again", row["name"]);
+
+            if let Some(ring) = headline.get("ring") {
+                assert!(
+                    table::ring_row(&runs, headline).is_some(),
+                    "{ring} has no figure; run benches/page again"
+                );
             }
         }
     }

@@ -30,8 +30,8 @@ pub(super) fn markdown(runs: &Value) -> String {
 /// The rows that have a `headline`, in the order of its `place`. It says the `work` in plain words, and can have another name for the
 /// `peer`. Its `ring` is the name of the row that does the same work through io_uring.
 pub(super) fn for_readme(runs: &Value) -> String {
-    let rows = || list(runs).iter().flat_map(shown_rows);
-    let mut headlines = Vec::from_iter(rows().filter_map(|row| Some((row, row.get("headline")?))));
+    let rows = list(runs).iter().flat_map(shown_rows);
+    let mut headlines = Vec::from_iter(rows.filter_map(|row| Some((row, row.get("headline")?))));
     headlines.sort_by_key(|(_, headline)| headline["place"].as_u64());
 
     let mut table = "| work | kraftlog | compared with | ratio | through io_uring |\n\
@@ -40,12 +40,16 @@ pub(super) fn for_readme(runs: &Value) -> String {
     for (row, headline) in headlines {
         let (work, ours) = (text(headline, "work"), rate_of(row, "ours"));
         let peer = headline["peer"].as_str().unwrap_or(text(row, "peer"));
-        let ring_row = rows().find(|other| other["name"] == headline["ring"]);
-        let ring = ring_row.map(|row| ratio(row).1).unwrap_or_default();
+        let ring = ring_row(runs, headline).map(|row| ratio(row).1).unwrap_or_default();
 
         table += &format!("| {work} | {ours} | {peer} | {} | {ring} |\n", ratio(row).1);
     }
     table
+}
+
+/// The row that a headline names as its `ring`, if it has a figure.
+pub(super) fn ring_row<'a>(runs: &'a Value, headline: &Value) -> Option<&'a Value> {
+    list(runs).iter().flat_map(shown_rows).find(|row| row["name"] == headline["ring"])
 }
 
 /// One sentence if all runs had the same machine. Otherwise, neighbours with one machine share a line.

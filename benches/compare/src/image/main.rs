@@ -117,8 +117,11 @@ fn restarts(peer: &mut Peer, rounds: usize) -> Option<Vec<(&'static str, Measure
     let file = Restart::prepare(dir.path(), PARTITIONS as usize);
 
     let ways = Vec::from_iter(Way::available().into_iter().map(Way::name));
-    let sides = Vec::from_iter(ways.iter().map(|way| vec!["--restart".as_ref(), dir.path(), way.as_ref()]));
-    Some(ways.iter().copied().zip(loads(peer, &file, &sides, PARTITIONS, rounds)?).collect())
+    let arguments = Vec::from_iter(ways.iter().map(|way| ["--restart".as_ref(), dir.path(), way.as_ref()]));
+    let sides = Vec::from_iter(arguments.iter().map(|arguments| || output(arguments)));
+    let results = in_turns(peer, Some(&file.display().to_string()), &sides, PARTITIONS, rounds)?;
+
+    Some(ways.iter().copied().zip(results).collect())
 }
 
 /// One result for each kind of entry.
@@ -127,38 +130,12 @@ fn kinds(peer: &mut Peer, rounds: usize) -> Option<Vec<(&'static str, Measured)>
         eprintln!("{KIND_ENTRIES} {kind}");
         let dir = place::fresh(place::beside_program());
         let file = checkpoint::write_kind(dir.path(), api_key, KIND_ENTRIES);
-        Some((kind, loads(peer, &file, &[vec!["--load".as_ref(), &file]], 0, rounds)?.pop()?))
+        let ours = || output(&["--load".as_ref(), &file]);
+        Some((kind, in_turns(peer, Some(&file.display().to_string()), &[ours], 0, rounds)?.pop()?))
     };
     crowd::KINDS.into_iter().map(load).collect()
 }
 
-/// Kafka loads the file, in turn with a new process for each of our `sides`, which are its arguments.
-fn loads(
-    peer: &mut Peer,
-    file: &Path,
-    sides: &[Vec<&Path>],
-    partitions: i32,
-    rounds: usize,
-) -> Option<Vec<Measured>> {
-    let this = must(std::env::current_exe(), file);
-
-    let (mut kafka, mut ours) = (Vec::new(), Vec::from_iter(sides.iter().map(|_| Vec::new())));
-    for _ in 0..WARM_UP_RUNS + rounds {
-        kafka.push(Run::parse(&peer.ask(&file.display().to_string())?, partitions));
-        for (arguments, runs) in sides.iter().zip(&mut ours) {
-            runs.push(Run::parse(&output(&this, arguments), partitions));
-        }
-    }
-
-    let median = |runs: &[Run]| Run::median(&runs[WARM_UP_RUNS..]);
-    Some(
-        ours.iter()
-            .map(|runs| Measured { partitions, kafka: Some(median(&kafka)), ours: median(runs) })
-            .collect(),
-    )
-}
-
-/// The sides take turns, so that a change in the speed of the machine affects all of them.
 fn measure(peer: &mut Peer, shape: Shape, partitions: i32, rounds: usize) -> Option<Measured> {
     eprintln!("{shape:?}, {partitions} partitions");
     let dir = place::fresh(place::beside_program());
@@ -168,28 +145,52 @@ fn measure(peer: &mut Peer, shape: Shape, partitions: i32, rounds: usize) -> Opt
     let batches = cluster::failing_brokers(&subject::load_image(&file, subject::processors()), changes);
     #[expect(clippy::disallowed_methods, reason = "this file need not survive a power cut")]
     must(std::fs::write(&log, batches), &log);
-    let this = must(std::env::current_exe(), &file);
-    let (mut kafka, mut ours) = (Vec::new(), Vec::new());
-    let warm_up = if has_kafka { WARM_UP_RUNS } else { 1 };
-    for _ in 0..warm_up + rounds {
-        if has_kafka {
-            kafka.push(Run::parse(&peer.ask(&format!("{}\t{}", file.display(), log.display()))?, partitions));
-        }
-        let once = output(&this, &["--once".as_ref(), &file, &log]);
-        ours.push(Run::parse(
-            &format!("{once} {}", output(&this, &["--decode".as_ref(), &file])),
-            partitions,
-        ));
+
+    let request = has_kafka.then(|| format!("{}\t{}", file.display(), log.display()));
+    let ours = || {
+        let once = output(&["--once".as_ref(), &file, &log]);
+        format!("{once} {}", output(&["--decode".as_ref(), &file]))
+    };
+    let measured = in_turns(peer, request.as_deref(), &[ours], partitions, rounds)?.pop()?;
+
+    if let Some(kafka) = &measured.kafka {
+        assert!(kafka.get("sum") == measured.ours.get("sum"), "the replays differ");
     }
-    let median = |runs: Vec<Run>| Run::median(&runs[warm_up..]);
-    let (kafka, ours) = (has_kafka.then(|| median(kafka)), median(ours));
-    assert!(kafka.as_ref().is_none_or(|kafka| kafka.get("sum") == ours.get("sum")), "the replays differ");
-    Some(Measured { partitions, kafka, ours })
+    Some(measured)
 }
 
-/// The line that a new process prints.
-fn output(program: &Path, arguments: &[&Path]) -> String {
-    let output = must(Command::new(program).args(arguments).stderr(Stdio::inherit()).output(), program);
+/// One result for each of our `sides`, which return the line of a run. Kafka takes part if there is a `request` for it.
+///
+/// All take turns, so that a change in the speed of the machine affects each of them.
+fn in_turns(
+    peer: &mut Peer,
+    request: Option<&str>,
+    sides: &[impl Fn() -> String],
+    partitions: i32,
+    rounds: usize,
+) -> Option<Vec<Measured>> {
+    let warm_up = if request.is_some() { WARM_UP_RUNS } else { 1 };
+    let (mut kafka, mut ours) = (Vec::new(), Vec::from_iter(sides.iter().map(|_| Vec::new())));
+
+    for _ in 0..warm_up + rounds {
+        if let Some(request) = request {
+            kafka.push(Run::parse(&peer.ask(request)?, partitions));
+        }
+        for (side, runs) in sides.iter().zip(&mut ours) {
+            runs.push(Run::parse(&side(), partitions));
+        }
+    }
+
+    let median = |runs: &[Run]| Run::median(&runs[warm_up..]);
+    let measured =
+        |runs: Vec<Run>| Measured { partitions, kafka: request.map(|_| median(&kafka)), ours: median(&runs) };
+    Some(ours.into_iter().map(measured).collect())
+}
+
+/// The line that a new process of this program prints.
+fn output(arguments: &[&Path]) -> String {
+    let program = std::env::current_exe().expect("the path of this program");
+    let output = must(Command::new(&program).args(arguments).stderr(Stdio::inherit()).output(), &program);
     assert!(output.status.success(), "{} has failed", program.display());
     String::from_utf8_lossy(&output.stdout).trim().to_owned()
 }
