@@ -186,6 +186,9 @@ restore_from_controller_backup() { # it lacks the last topic, which only the sur
 end_suspension() { # only the restore itself has printed this step
     local plan=$followed.steps command
     cp "$followed" "$plan"
+    # The backup lacks the settings of this topic, so the operator completes its line.
+    sed -i '/^--topic after-backup /s/$/ --add-config cleanup.policy=delete,retention.ms=86400000,retention.bytes=-1/' \
+        "$cluster/1/__cluster_metadata-0/kraftlog.settings.sh" || return 1
     follow_in_cluster '. End the suspension' 1 || return 1
 
     where=$followed
