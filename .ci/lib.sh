@@ -2,7 +2,7 @@
 # What the checks in this folder share.
 
 # The newest released commit. Its documented programs must keep working.
-export RELEASED=982bdb971255dfc60fce03dfd38fa8eda42350ee
+export RELEASED=fd06cbae4390d7e873c38e96ff7ea8fa167e668b
 # The exit status of a check that this machine cannot do, and what it prints.
 NOT_RUN=125
 NOT_RUN_LINE='^(not run:|skip [^ ]+: not run:) '

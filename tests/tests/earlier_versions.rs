@@ -17,7 +17,7 @@ use kraftlog_tests::fixtures;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-const FIXTURES: [&str; 20] = [
+const FIXTURES: [&str; 23] = [
     "5798dd5-closed",
     "5798dd5-killed",
     "20c419b-closed",
@@ -38,15 +38,34 @@ const FIXTURES: [&str; 20] = [
     "982bdb9-closed",
     "982bdb9-killed",
     "982bdb9-damaged",
+    "fd06cba-closed",
+    "fd06cba-killed",
+    "fd06cba-damaged",
 ];
 
 /// The logs of `open_alone`.
-const ALONE_FIXTURES: [&str; 5] = [
+const ALONE_FIXTURES: [&str; 10] = [
     "982bdb9-alone-closed",
     "982bdb9-alone-killed",
     "982bdb9-alone-freed",
     "982bdb9-alone-emptied",
     "982bdb9-alone-snapshot",
+    "fd06cba-alone-closed",
+    "fd06cba-alone-killed",
+    "fd06cba-alone-freed",
+    "fd06cba-alone-emptied",
+    "fd06cba-alone-snapshot",
+];
+
+/// The stores of a Raft library.
+const RAFT_FIXTURES: [&str; 7] = [
+    "fd06cba-raft-closed",
+    "fd06cba-raft-killed",
+    "fd06cba-raft-purged",
+    "fd06cba-raft-restarted",
+    "fd06cba-raft-snapshot",
+    "fd06cba-raft-identity",
+    "fd06cba-raft-no-vote",
 ];
 
 /// Epoch and value of records, by offset.
@@ -68,6 +87,14 @@ struct Acknowledged {
     snapshots: Vec<(SnapshotId, i64)>,
     /// The records in the snapshot of a program.
     state: Vec<Vec<u8>>,
+    /// The vote in the store of a Raft library.
+    own_state: Option<Vec<u8>>,
+    /// Its high watermark.
+    committed: i64,
+    /// The term of the entry before its start.
+    term_before_start: i32,
+    /// Its snapshots with their bytes.
+    own_snapshots: Vec<(SnapshotId, Vec<u8>)>,
 }
 
 #[test]
@@ -93,6 +120,8 @@ fn an_observer_reads_everything_only_if_an_earlier_version_has_recorded_damage()
         ("22257f0-damaged", Scanned::All),
         ("982bdb9-closed", Scanned::Tail),
         ("982bdb9-damaged", Scanned::All),
+        ("fd06cba-closed", Scanned::Tail),
+        ("fd06cba-damaged", Scanned::All),
     ] {
         let dir = fixtures::capture(&format!("earlier-versions/{name}")).unpack();
         let mut config = LogConfig::default();
@@ -125,6 +154,37 @@ fn logs_of_open_alone_replay_each_record_and_continue() {
             log.append_records_and_wait(epoch, [&record]).expect("it becomes durable");
             expected.records.insert(expected.end, (epoch.0, record));
             expected.end += 1;
+            log.close_blocking().expect("the log closes");
+        }
+    }
+}
+
+#[test]
+fn stores_of_a_raft_library_have_their_entries_vote_and_snapshots_and_continue() {
+    for name in RAFT_FIXTURES {
+        println!("{name}");
+        let dir = fixtures::capture(&format!("earlier-versions/{name}")).unpack();
+        let mut expected = acknowledged(name);
+
+        // The second round finds what the first one stored.
+        for term in [8, 9] {
+            let locked = block_on(MetadataDir::open(dir.dir(), BackendChoice::Auto)).expect("it is free");
+            if let [cluster_id, node_id, directory_id] = expected.identity.split(' ').collect::<Vec<_>>()[..]
+            {
+                let node_id = NodeId(node_id.parse().expect("a node id"));
+                let found =
+                    block_on(locked.write_identity(cluster_id, node_id)).expect("the ids are the same");
+                assert_eq!(found.to_string(), directory_id);
+            }
+
+            let opened = MetadataLog::open_blocking(locked, LogConfig::for_own_records());
+            let (log, report) = opened.expect("the log opens");
+            assert!(report.torn_tail.is_none(), "{report}");
+            assert!(report.is_quiet() || name.ends_with("killed"), "{report}");
+            assert!(report.segments > 2, "{report}");
+
+            block_on(check_raft_store(&log, &expected));
+            block_on(vote_and_append(&log, term, &mut expected));
             log.close_blocking().expect("the log closes");
         }
     }
@@ -181,6 +241,18 @@ fn acknowledged(name: &str) -> Acknowledged {
                 all.records.extend(offsets.map(|offset| (offset, (epoch(1), own_record(offset)))));
             }
             "state" => all.state.push(words[2..].join(" ").into_bytes()),
+            "own-state" => all.own_state = Some(rest.into()),
+            "empty" => all.records.extend([(number(0), (epoch(1), Vec::new()))]),
+            "entries" => {
+                let indexes = number(0)..number(0) + number(2);
+                all.records.extend(indexes.map(|index| (index, (epoch(1), entry(index, epoch(1))))));
+            }
+            "truncated" => all.records.retain(|index, _| *index < number(0)),
+            "committed" => all.committed = number(0),
+            "bytes" => {
+                all.own_snapshots.push((SnapshotId::new(number(0), epoch(1)), words[2..].join(" ").into()))
+            }
+            "start" => (all.start, all.term_before_start) = (number(0), epoch(1)),
             "epoch" => all.epochs.push((epoch(0), number(1))),
             "voters" => all.voters.push((number(0), words[1].to_owned())),
             "snapshot" => all.snapshots.push((SnapshotId::new(number(0), epoch(1)), number(2))),
@@ -206,6 +278,53 @@ fn topic(number: i64) -> Vec<u8> {
 /// The record that the writer of a log of `open_alone` makes for this offset.
 fn own_record(offset: i64) -> Vec<u8> {
     format!("{offset:r>300}").into_bytes()
+}
+
+/// The entry that the writer of a Raft library's store makes for this index and term.
+fn entry(index: i64, term: i32) -> Vec<u8> {
+    format!("{index:e>290}{term:t>10}").into_bytes()
+}
+
+async fn check_raft_store(log: &MetadataLog, expected: &Acknowledged) {
+    assert_eq!((log.start_offset().0, log.durable_end().0), (expected.start, expected.end));
+    assert_eq!(log.high_watermark().0, expected.committed);
+    assert_eq!(log.own_state().as_deref(), expected.own_state.as_deref());
+    assert_eq!(log.epoch_at(Offset(expected.start - 1)), Some(Epoch(expected.term_before_start)));
+
+    let mut found = Records::new();
+    // A read at each offset uses each entry of the indexes.
+    for index in expected.start..expected.end {
+        let fetched = log.read(Offset(index), Isolation::Uncommitted, 1).await.expect("a batch");
+        found.extend(records(&fetched.bytes));
+        assert_eq!(log.epoch_at(Offset(index)), Some(Epoch(expected.records[&index].0)), "index {index}");
+    }
+    assert_eq!(found, expected.records);
+
+    // A snapshot without bytes only marks the log start.
+    let mut snapshots = Vec::new();
+    for (id, _) in log.snapshots() {
+        let (mut reader, mut bytes) = (log.open_snapshot(id).await.expect("the snapshot opens"), Vec::new());
+        while let Some(part) = reader.next_bytes().await.expect("a valid batch") {
+            bytes.extend_from_slice(&part);
+        }
+        if !bytes.is_empty() {
+            snapshots.push((id, bytes));
+        }
+    }
+    assert_eq!(snapshots, expected.own_snapshots);
+}
+
+async fn vote_and_append(log: &MetadataLog, term: i32, expected: &mut Acknowledged) {
+    let vote = format!("term {term}, voted for 1").into_bytes();
+    log.store_own_state(&vote).await.expect("the vote becomes durable");
+    expected.own_state = Some(vote);
+
+    let entry = entry(expected.end, term);
+    let ticket =
+        log.append_entries(Offset(expected.end), [(Epoch(term), &entry)]).await.expect("it is queued");
+    ticket.durable().await.expect("it becomes durable");
+    expected.records.insert(expected.end, (term, entry));
+    expected.end += 1;
 }
 
 /// The records of the snapshot, and those of the log.
