@@ -1,4 +1,4 @@
-//! The log without the rules of a quorum, for a program with records or a consensus of its own.
+//! The log without the rules of a quorum, for a KRaft node with a consensus of its own.
 //!
 //! Begin with [`MetadataLog`]. Its page names the usual call of each job, and the rules that your consensus must keep. Most
 //! programs use a [`Member`](crate::Member) instead, which keeps these rules for them. With it, you need this module only for the
@@ -21,7 +21,6 @@
 pub use crate::files::dir::MetadataDir;
 pub use crate::log::append_as_follower::FollowerAppend;
 pub use crate::log::fetch::{FetchAnswer, FetchOutcome};
-#[doc(alias("WAL", "write-ahead log", "journal"))]
 pub use crate::log::handle::MetadataLog;
 pub use crate::log::replay::{Replay, ReplayBatch, Replayed};
 #[doc(alias("completion handle"))]
@@ -34,6 +33,7 @@ pub use crate::values::conflict::ReplayConflict;
 pub use crate::values::error::Fenced;
 pub use crate::values::hold::RetentionHold;
 pub use crate::values::ids::Leader;
+pub use crate::values::kind::LogKind;
 pub use crate::values::outcome::append::{AppendError, Appended};
 pub use crate::values::outcome::close::CloseReport;
 pub use crate::values::outcome::control::ControlFault;

@@ -1,7 +1,8 @@
 //! Lets `?` convert each error of the engine, and of the crates below it, into an [`EngineError`].
 
 use crate::values::engine_error::EngineError;
-use crate::values::error::{ErrorKind, backend_kind, io_kind, lock_kind};
+use crate::values::error::{ErrorKind, QueueClosed, backend_kind, io_kind, lock_kind};
+use crate::values::outcome::log_error::LogError;
 
 /// Converts each of these types, with the kind that the function returns.
 macro_rules! convert {
@@ -26,6 +27,7 @@ convert!(|error| error.kind() =>
     crate::node::StartError,
     crate::quorum::QuorumError,
     crate::snapshot::SnapshotError,
+    crate::store::StoreError,
 );
 convert!(|_| ErrorKind::Invalid =>
     crate::settings::ConfigError,
@@ -38,3 +40,9 @@ convert!(|_| ErrorKind::Refused => crate::node::IdentityError, kraftlog_image::R
 convert!(io_kind => kraftlog_io::IoError);
 convert!(lock_kind => kraftlog_io::lock::LockError);
 convert!(backend_kind => kraftlog_io::BackendError);
+
+impl From<QueueClosed> for EngineError {
+    fn from(closed: QueueClosed) -> EngineError {
+        LogError::from(closed).into()
+    }
+}

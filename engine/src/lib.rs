@@ -1,12 +1,15 @@
 //! The engine of kraftlog: identity, log, snapshots, and vote of a KRaft node, in the files of Apache Kafka 4.x.
 //!
-//! Choose one of three entry points. Each has a short program below.
+//! Choose one of four entry points. Each has a short program below.
 //!
 //! | you have | use | the engine does |
 //! | --- | --- | --- |
 //! | a network, and the logic of a controller or a broker | [`Member`] | elections, replication, snapshots, and the state of the cluster |
-//! | a Raft of your own | [`MetadataLog`] | the log, the vote, snapshots, and the recovery after a crash |
-//! | records of your own, and no quorum | [`MetadataLog::open_alone`] | a write-ahead log for any bytes |
+//! | a port of Kafka's Raft | [`MetadataLog`] | the log, the vote, snapshots, and the recovery after a crash |
+//! | another Raft, such as openraft or raft-rs | [`RaftStore`] | entries, hard state, commit index, and snapshot |
+//! | only records | [`Wal`] | a write-ahead log with group commit |
+//!
+//! A directory stores its kind, so only the matching type opens it.
 //!
 //! This is the crate `kraftlog` without the tools for operators, so it builds faster. Both have the same paths and the same types. All
 //! examples use the name `kraftlog`, so give that name to this crate:
@@ -48,10 +51,10 @@
 //! With more voters, let each member [`run`](Member::run), and pass it the requests that it must [`answer`](Member::answer). The module
 //! [`quorum`] has their messages. In the repository, `docs/embedding.md` leads to three controllers and a broker.
 //!
-//! # Your own Raft: `MetadataLog`
+//! # A port of Kafka's Raft: `MetadataLog`
 //!
-//! Your code counts the votes, and decides what is committed. **Read the rules on the page of [`MetadataLog`].** It also has the calls for
-//! [a Raft library](MetadataLog#the-store-of-a-raft-library), such as openraft or raft-rs. Here, node 1 is its own majority.
+//! Your code counts the votes, and decides what is committed. **Read the rules on the page of [`MetadataLog`].**
+//! Here, node 1 is its own majority.
 //!
 //! ```
 //! use kraftlog::codecs::metadata::TopicRecord;
@@ -79,29 +82,44 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! # Records of your own: `open_alone`
+//! # Under a Raft library: `RaftStore`
 //!
 //! ```
-//! use kraftlog::{LogConfig, MetadataLog, bare_log::Isolation};
-//!
 //! # let folder = tempfile::tempdir()?;
 //! # let dir = folder.path();
 //! # kraftlog::io::rt::block_on(async {
-//! let (log, _) = MetadataLog::open_alone(dir, LogConfig::for_own_records()).await?; // recovers from any crash
-//! let appended = log.append_records(log.last_epoch(), ["any bytes"])?.durable().await?; // on stable storage
-//!
-//! for record in log.read(appended.first, Isolation::Committed, 1 << 20).await?.records() {
-//!     assert_eq!(record?.payload(), b"any bytes");
-//! }
-//! log.free_before(appended.end()).await?; // when you no longer need the record
-//! # log.close().await.map_err(kraftlog::EngineError::from)
+//! let store = kraftlog::RaftStore::open(dir).await?; // recovers from any crash
+//! store.save_hard_state(b"term 1, voted for 2").await?;
+//! store.append_entries(1, [(1, "x = 1")]).await?.durable().await?; // index 1, term 1
+//! store.set_commit_index(1);
+//! # store.close().await
 //! # })?;
-//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! # Ok::<(), std::io::Error>(())
+//! ```
+//!
+//! # A write-ahead log: `Wal`
+//!
+//! ```
+//! # let folder = tempfile::tempdir()?;
+//! # let dir = folder.path();
+//! # kraftlog::io::rt::block_on(async {
+//! let wal = kraftlog::Wal::open(dir).await?; // recovers from any crash
+//! let first = wal.append(["any bytes"]).await?; // on stable storage
+//!
+//! let mut records = wal.records_from(first).until(wal.offsets().end);
+//! while let Some(record) = records.next().await {
+//!     assert_eq!(record?.bytes, "any bytes");
+//! }
+//! wal.purge_before(first + 1).await?; // when you no longer need the record
+//! # wal.close().await
+//! # })?;
+//! # Ok::<(), std::io::Error>(())
 //! ```
 //!
 //! # Errors
 //!
-//! `?` converts each error of the engine into an [`EngineError`]. Its [`ErrorKind`] says what a caller can do.
+//! `?` converts each error of the engine into an [`EngineError`]. Its [`ErrorKind`] says what a caller can do. It converts to an
+//! [`io::Error`](std::io::Error), too.
 //!
 //! # Threads and runtimes
 //!
@@ -118,11 +136,9 @@
 //! - `sim`: the simulated machine, for tests.
 //! - `metrics`: gives the [`Metrics`] of a log, and those of a member, to the recorder of the `metrics` crate.
 //! - `serde`: `Serialize` and `Deserialize` for the messages of `quorum`.
-//! - `loader` has no effect.
 #![forbid(unsafe_code)]
 
 // Rustdoc lists the methods of `MetadataLog` in the order of the modules.
-mod alone;
 mod log;
 
 pub mod bare_log;
@@ -146,12 +162,15 @@ mod metrics;
 pub mod node;
 pub mod prelude;
 pub mod quorum;
+pub mod raft_store;
 mod recover;
 mod scram;
 pub mod settings;
 pub mod snapshot;
+pub mod store;
 mod sync;
 mod values;
+pub mod wal;
 
 // The alias of a type or a function is at its re-export. The search of rustdoc misses it in a private module.
 
@@ -159,6 +178,7 @@ pub use log_state::log::Ends;
 pub use metrics::{Metrics, latency::LatencyHistogram};
 pub use node::NodeConfig;
 pub use quorum::{Commit, Leadership, Member};
+pub use raft_store::RaftStore;
 pub use values::config::LogConfig;
 #[doc(alias("fallocate"))]
 pub use values::config::Preallocation;
@@ -174,6 +194,7 @@ pub use values::ids::SnapshotId;
 pub use values::ids::{Endpoint, NodeId, Offset, Voter, VoterSet};
 #[doc(alias("crash recovery"))]
 pub use values::outcome::open_report::OpenReport;
+pub use wal::Wal;
 
 #[doc(no_inline)]
 pub use bare_log::{EpochEnd, FetchAnswer, Leader, MetadataLog};

@@ -17,6 +17,7 @@ use crate::sync::observed::Observed;
 use crate::values::config::{LogConfig, Preallocation};
 use crate::values::error::{fences, reason};
 use crate::values::ids::Offset;
+use crate::values::kind::LogKind;
 use crate::values::target::target;
 use bytes::Bytes;
 use kraftlog_codecs::names;
@@ -26,6 +27,7 @@ use std::sync::Arc;
 
 /// Index entries that may wait to be written to the index file.
 const INDEX_ENTRIES_WAITING_MAX: usize = 512;
+const OFFSET_ENTRY_BYTES: u64 = 8;
 const TIME_ENTRY_BYTES: u64 = 12;
 /// The next sizes are parts of the limit in [`Preallocation::Zeroed`]. With the default of 16 MiB, a group without zeros reserves steps of
 /// 4 MiB. After a kill, open reads what was reserved.
@@ -59,7 +61,8 @@ pub(crate) struct ActiveSegment {
     /// The end of the last group that was too large to write zeros itself.
     last_unzeroed_end: Option<u64>,
     index_file: Arc<dyn File>,
-    time_index_file: Arc<dyn File>,
+    /// Only Kafka reads it, so a store has none.
+    time_index_file: Option<Arc<dyn File>>,
     index_entries_written: usize,
     time_bytes_written: u64,
     /// The disk cannot reserve space. Not tried again.
@@ -84,11 +87,14 @@ impl ActiveSegment {
         segment: &Segment,
         index_entries_written: usize,
         time_entries_written: usize,
+        kind: LogKind,
     ) -> Result<ActiveSegment, IoError> {
         let base = segment.base.0;
         let file = disk.open(&part_dir.join(names::segment_name(base)), OpenHow::Write).await?;
         let index_file = open_or_create(disk, &part_dir.join(names::offset_index_name(base))).await?;
-        let time_index_file = open_or_create(disk, &part_dir.join(names::time_index_name(base))).await?;
+        let time_index_path = part_dir.join(names::time_index_name(base));
+        let time_index_file =
+            if kind.is_store() { None } else { Some(open_or_create(disk, &time_index_path).await?) };
         Ok(ActiveSegment {
             len_max: file.len_max(),
             file,
@@ -112,6 +118,7 @@ impl ActiveSegment {
         disk: &dyn Disk,
         part_dir: &Path,
         base: Offset,
+        kind: LogKind,
     ) -> Result<ActiveSegment, IoError> {
         // An existing file with this name has nothing of the log, which ends here: it was left by an earlier roll that
         // found no space.
@@ -120,7 +127,9 @@ impl ActiveSegment {
 
         let how = OpenHow::CreateOrTruncate { mode: FILE_MODE };
         let index_file = disk.open(&part_dir.join(names::offset_index_name(base.0)), how).await?;
-        let time_index_file = disk.open(&part_dir.join(names::time_index_name(base.0)), how).await?;
+        let time_index_path = part_dir.join(names::time_index_name(base.0));
+        let time_index_file =
+            if kind.is_store() { None } else { Some(disk.open(&time_index_path, how).await?) };
         Ok(ActiveSegment {
             len_max: file.len_max(),
             file,
@@ -362,13 +371,31 @@ impl ActiveSegment {
 
     /// Removes all entries from the index files. The files stay, because a full disk may have no space for new ones.
     pub(crate) async fn clear_indexes(&mut self) -> Result<(), IoError> {
-        for file in [&self.index_file, &self.time_index_file] {
+        for file in [&self.index_file].into_iter().chain(&self.time_index_file) {
             file.set_len(0).await?;
             // Otherwise a crash can leave old entries after new ones.
             file.sync_all().await?;
         }
         (self.index_entries_written, self.time_bytes_written) = (0, 0);
         Ok(())
+    }
+
+    /// Leaves at most so many entries in the file of the offset index. Returns true if it had more; their removal
+    /// is durable only after [`sync_index`](ActiveSegment::sync_index).
+    pub(crate) async fn shorten_index(&mut self, entries: usize) -> Result<bool, IoError> {
+        let len = self.index_file.len().await?;
+        let kept = (len / OFFSET_ENTRY_BYTES).min(entries as u64);
+        self.index_entries_written = kept as usize;
+
+        let is_longer = len > kept * OFFSET_ENTRY_BYTES;
+        if is_longer {
+            self.index_file.set_len(kept * OFFSET_ENTRY_BYTES).await?;
+        }
+        Ok(is_longer)
+    }
+
+    pub(crate) async fn sync_index(&self) -> Result<(), IoError> {
+        self.index_file.sync_all().await
     }
 
     /// True if many index entries wait to be written to their files.
@@ -382,14 +409,16 @@ impl ActiveSegment {
         let entries = state.with(|state| state.active().index_len());
         if entries > from {
             let bytes = Bytes::from(state.with(|state| state.active().index_bytes(from)));
-            self.index_file.write_at(from as u64 * 8, vec![bytes]).await?;
+            self.index_file.write_at(from as u64 * OFFSET_ENTRY_BYTES, vec![bytes]).await?;
             self.index_entries_written = entries;
         }
         let time = state.with(|state| encode_time_index(&state.active().indexer.time));
         if !time.is_empty() {
-            let len = time.len() as u64;
-            self.time_index_file.write_at(self.time_bytes_written, vec![Bytes::from(time)]).await?;
-            self.time_bytes_written += len;
+            if let Some(file) = &self.time_index_file {
+                let len = time.len() as u64;
+                file.write_at(self.time_bytes_written, vec![Bytes::from(time)]).await?;
+                self.time_bytes_written += len;
+            }
             // Only this lane adds entries.
             state.change_quietly(|state| state.active_segment_mut().indexer.time.clear());
         }

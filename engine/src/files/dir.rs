@@ -8,7 +8,7 @@
 
 use crate::files::dir_lock::{Held, Lock, adopt, lock};
 use crate::sync::observed::{Observed, View};
-use crate::sync::{AtomicU64, Mutex, Ordering};
+use crate::sync::{AtomicBool, AtomicU64, Mutex, Ordering};
 use crate::values::ids::Offset;
 use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::names;
@@ -41,6 +41,8 @@ pub(crate) struct DirInner {
     pub(crate) learned_cluster_id: SharedClusterId,
     /// Locked while `meta.properties` is compared and written.
     pub(crate) identity_writer: futures_util::lock::Mutex<IdentityWriter>,
+    /// The application has written `meta.properties` through this handle, or has confirmed its content.
+    pub(crate) has_written_identity: AtomicBool,
     lock: UnblockDrop<Lock>,
 }
 
@@ -169,6 +171,7 @@ impl MetadataDir {
             end_of_lost_log: Mutex::new(None),
             learned_cluster_id: Arc::default(),
             identity_writer: futures_util::lock::Mutex::new(IdentityWriter::AnyHandle),
+            has_written_identity: AtomicBool::new(false),
             lock,
         });
         MetadataDir { inner, held: Arc::new(held) }

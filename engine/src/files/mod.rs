@@ -11,6 +11,7 @@ mod dir_lock;
 pub(crate) mod foreign_change;
 pub(crate) mod open_files;
 pub(crate) mod read_groups;
+pub(crate) mod record_file;
 pub(crate) mod segment_walk;
 pub(crate) mod snapshot;
 pub(crate) mod spare;

@@ -8,7 +8,6 @@
 //!
 //! The steps work on the buffer alone, and stop where it ends. Only the loop around them reads, from the disk or from the page cache.
 
-use crate::log_state::epochs::epoch_at;
 use crate::log_state::log::{NewEnd, Placed};
 use crate::log_state::segment::Floor;
 use crate::log_state::state::LastBatch;
@@ -72,6 +71,21 @@ impl<'a> Walk<'a> {
     /// The size of the buffer for a read from this position on.
     pub(crate) fn planned_bytes(placed: &Placed, position: u64, bytes_max: usize) -> usize {
         bytes_from(placed, position).min(bytes_max.min(ANSWER_BYTES_MAX) + SEARCH_BYTES)
+    }
+
+    /// [Collects](Walk::collect) from the index entry before the wanted offset.
+    pub(crate) async fn collect_with_index(
+        file: &dyn File,
+        placed: &Placed,
+        wanted: Wanted,
+    ) -> Result<Fetched, LogError> {
+        match Walk::new(file, placed, placed.floor, wanted).collect().await {
+            // The index is a cache and may be wrong: search again from the segment's first byte.
+            Err(error) if error.is_damage() && placed.floor.position > 0 => {
+                Walk::new(file, placed, placed.front(), wanted).collect().await
+            }
+            read => read,
+        }
     }
 
     /// Finds the batch with the wanted offset and collects complete batches from there. Batches before a damaged one are
@@ -218,7 +232,7 @@ impl<'a> Walk<'a> {
         Batch::with_header(*header, self.current(header.size())?).check_crc().map_err(Stop::Damaged)?;
 
         let (offset, found) = (Offset(header.base_offset), Epoch(header.leader_epoch));
-        match epoch_at(&self.placed.epochs, offset) {
+        match self.placed.epochs.at(offset) {
             Some(expected) if expected != found => Err(Stop::WrongEpoch { offset, found, expected }),
             _ => Ok(()),
         }

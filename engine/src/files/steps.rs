@@ -1,5 +1,7 @@
 //! What the code that writes files has in common.
 
+use crate::log_state::catalog::checkpoint_path;
+use crate::log_state::removal::Removed;
 use crate::values::error::reason;
 use crate::values::ids::Offset;
 use crate::values::target::target;
@@ -77,12 +79,28 @@ pub(crate) fn check_len_max(file: &dyn File, end: u64) -> Result<u64, IoError> {
 /// Removes the files of a segment, durably. The log is first: a crash may leave index files without a log, but not a log
 /// without index files.
 pub(crate) async fn remove_segment(disk: &dyn Disk, part_dir: &Path, base: Offset) -> Result<(), IoError> {
-    let names =
-        [names::segment_name(base.0), names::offset_index_name(base.0), names::time_index_name(base.0)];
-    for name in names {
+    unlink_segment(disk, part_dir, base).await?;
+    disk.sync_dir(part_dir).await
+}
+
+/// Removes segments and snapshots without an fsync, so a crash can bring back any of them.
+pub(crate) async fn remove_files(disk: &dyn Disk, part_dir: &Path, files: &Removed) -> Result<(), IoError> {
+    for base in &files.segments {
+        unlink_segment(disk, part_dir, *base).await?;
+    }
+    for id in &files.snapshots {
+        remove_if_exists(disk, &checkpoint_path(part_dir, *id)).await?;
+    }
+    Ok(())
+}
+
+async fn unlink_segment(disk: &dyn Disk, part_dir: &Path, base: Offset) -> Result<(), IoError> {
+    for name in
+        [names::segment_name(base.0), names::offset_index_name(base.0), names::time_index_name(base.0)]
+    {
         remove_if_exists(disk, &part_dir.join(name)).await?;
     }
-    disk.sync_dir(part_dir).await
+    Ok(())
 }
 
 /// Replaces the `meta.properties` of a log directory. It is durable on return.

@@ -12,7 +12,7 @@ use super::plan::{DirKind, FormatPlan, PlannedDir};
 use super::request::Layout;
 use crate::files::steps::{SNAPSHOT_MODE, mode_of, now_ms, protect_records};
 use crate::node::{FORMAT_MARKER, check_distinct};
-use crate::recover::decide::vanished_log::LOG_MARKER;
+use crate::recover::read::marker::LOG_MARKER;
 use bytes::Bytes;
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::{names, properties};

@@ -1,14 +1,17 @@
 //! The public view of what recovery finds in a partition directory.
 
+use crate::inspect::store_state::StoreState;
 use crate::log_state::catalog::Catalog;
-use crate::log_state::own_state::OWN_STATE_FILE;
 use crate::log_state::state::State;
 use crate::log_state::vote::{Forgotten, NEW_VOTER_FILE};
-use crate::recover::read::found_dir::{FoundDir, FoundSegment, read_all_entries};
+use crate::recover::read::dir_kind::{DirKind, dir_kind};
+use crate::recover::read::directory::{check_has_record, read_all_entries};
+use crate::recover::read::found_dir::{FoundDir, FoundSegment};
 use crate::values::config::LogConfig;
 use crate::values::ids::{Offset, SnapshotId};
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::StateFault;
+use bytes::Bytes;
 use kraftlog_codecs::epochs::{EpochEntry, EpochsError};
 use kraftlog_codecs::names::METADATA_PARTITION_DIR;
 use kraftlog_codecs::quorum::QuorumState;
@@ -105,10 +108,35 @@ impl LogFiles {
         self.found.quorum.as_ref()
     }
 
-    /// True if a program has stored a state of its own here, also if that is damaged or lost.
-    pub fn has_own_state(&self) -> bool {
-        self.found.state.as_ref().is_some_and(|state| state.own_state > 0)
-            || self.found.entries.iter().any(|entry| entry.name == OWN_STATE_FILE)
+    /// The kind of the directory, as an open with `config` would read or infer it.
+    ///
+    /// # Errors
+    /// Those of the disk.
+    pub async fn kind(&self, disk: &dyn Disk, config: &LogConfig) -> Result<DirKind, IoError> {
+        dir_kind(disk, &self.part_dir, &self.found, config).await
+    }
+
+    /// Why the open of a store would refuse it, if its state record is lost together with `kraftlog.state`.
+    pub fn missing_state_record(&self, kind: &DirKind) -> Option<OpenError> {
+        check_has_record(&self.part_dir, &self.found, kind.is_stored).err()
+    }
+
+    /// What the state record of a store says. `None` for a KRaft log, and for a store of 0.2.0 or an earlier release.
+    pub fn store(&self) -> Option<StoreState> {
+        let state = self.found.store_state()?;
+        Some(StoreState {
+            kind: state.kind?,
+            start: state.start,
+            start_epoch: state.start_epoch,
+            committed: state.committed,
+            snapshot: state.snapshot,
+            hard_state: self.hard_state(),
+        })
+    }
+
+    /// The hard state of a Raft store or the state of a WAL, from any release.
+    pub fn hard_state(&self) -> Option<Bytes> {
+        self.found.record.as_ref()?.hard_state().cloned()
     }
 
     /// The path of the file that marks a voter which must catch up before it votes, if there is one.

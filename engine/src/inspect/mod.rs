@@ -21,6 +21,7 @@ pub(crate) mod log_files;
 mod open_plan;
 pub(crate) mod reader;
 pub(crate) mod resume;
+pub(crate) mod store_state;
 mod tail;
 pub(crate) mod visitor;
 

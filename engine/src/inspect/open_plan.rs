@@ -3,9 +3,10 @@
 use super::log_files::{LogFiles, wrong_dir};
 use super::tail::Tail;
 use crate::files::dir::check_path;
-use crate::recover::decide::choose_snapshot::{SnapshotPlan, is_redundant};
+use crate::recover::decide::choose_snapshot::is_redundant;
 use crate::recover::decide::decision::Reading;
-use crate::recover::read::found_dir;
+use crate::recover::decide::snapshot_plan::SnapshotPlan;
+use crate::recover::read::directory::read_dir;
 use crate::recover::read::log_extent::LogExtent;
 use crate::values::config::LogConfig;
 use crate::values::ids::{Offset, SnapshotId, VoterSet};
@@ -88,7 +89,7 @@ async fn read(
     // An open creates the partition directory, but not the log directory.
     let is_new = disk.stat(part_dir).await?.is_none() && disk.stat(dir).await?.is_some();
     let entries = if is_new { Vec::new() } else { list_through_links(disk, part_dir).await? };
-    let found = found_dir::read_entries(disk, part_dir, entries, config).await?;
+    let found = read_dir(disk, part_dir, entries, config).await?;
     Reading::of(disk, part_dir, config, found).await
 }
 

@@ -75,7 +75,7 @@ pub async fn read_segments(
         files,
         options,
         visitor,
-        gathered: from_scratch(files.segments()).gathered,
+        gathered: from_scratch(files.found.first_base()).gathered,
         undamaged_from: Some(Offset::ZERO),
         tail: None,
         bad_indexes: Vec::new(),
@@ -151,7 +151,8 @@ impl<V: SegmentVisitor> Reader<'_, V> {
     async fn read_segment(&mut self, segment: &FoundSegment, later: &[FoundSegment]) -> Result<(), IoError> {
         let part_dir = &self.files.part_dir;
         // Before the segment, so that a running node cannot make them look newer than it.
-        let index_files = IndexFiles::read(self.disk, part_dir, segment.base).await?;
+        let index_files =
+            IndexFiles::read_of(self.disk, part_dir, segment.base, self.files.found.is_store()).await?;
         let mut indexes = IndexCheck::new(segment.base, index_files);
         let file = &*self.disk.open(&segment.path, OpenHow::Read).await?;
         let mut current = Current { segment, file, later, damaged_places: 0 };
@@ -177,7 +178,8 @@ impl<V: SegmentVisitor> Reader<'_, V> {
         indexes: &mut IndexCheck,
     ) -> Result<Scanned, IoError> {
         let (base, found) = (current.segment.base, &self.files.found);
-        let expected = Expected { base, index_file: &[], check_records: false, found };
+        let expected =
+            Expected { base, index_file: &[], check_records: false, is_live: self.options.is_live, found };
         let start = SegmentStart { position, ..SegmentStart::front(base) };
 
         let visit = |position, batch: &Batch<'_>| {

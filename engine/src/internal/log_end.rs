@@ -4,10 +4,10 @@
 
 use crate::inspect::log_files::LogFiles;
 use crate::inspect::reader::SegmentsRead;
-use crate::recover::decide::choose_snapshot::SnapshotPlan;
 use crate::recover::decide::crash_states::LogEnd;
 use crate::recover::decide::lost_end::{Conclusion, Sign, Signs};
 use crate::recover::decide::membership::Membership;
+use crate::recover::decide::snapshot_plan::SnapshotPlan;
 use crate::recover::read::log_extent::LogExtent;
 use crate::values::config::Role;
 use crate::values::ids::{Offset, SnapshotId};
@@ -97,7 +97,9 @@ impl EndVerdict {
             SnapshotRefusal::LostTail { id, .. } | SnapshotRefusal::SnapshotInvalid { id, .. } => {
                 signs.add_snapshot(id)
             }
-            SnapshotRefusal::MissingSnapshot { .. } => self.faults.push(refusal.clone().into()),
+            SnapshotRefusal::MissingSnapshot { .. } | SnapshotRefusal::MissingStart { .. } => {
+                self.faults.push(refusal.clone().into())
+            }
         }
         self.refusal.get_or_insert(refusal.into());
     }

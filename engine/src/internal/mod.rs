@@ -5,19 +5,19 @@
 
 mod in_order;
 mod log_end;
-#[cfg(feature = "sim")]
-mod simulation;
 mod snapshots;
+mod stores;
 
 // Names, limits, and modes of files.
 pub use crate::files::steps::{RECORDS_MODE, SNAPSHOT_MODE, mode_of, protect_records};
-pub use crate::lane::shared::snapshots::EMPTY_SNAPSHOT_BYTES;
-pub use crate::log_state::own_state::{OWN_STATE_FILE, OWN_STATE_FILE_BYTES_MAX};
 pub use crate::log_state::state::STATE_FILE;
+pub use crate::log_state::state_record::{STATE_RECORD_FILE, STATE_RECORD_FILE_BYTES_MAX};
 pub use crate::log_state::vote::OLDER_COPY;
 pub use crate::node::ensemble::{JOIN_JOURNAL, META_PROPERTIES_BYTES_MAX};
 pub use crate::recover::apply::full_disk::BLOCK_BYTES;
+pub use crate::recover::decide::store_start::EMPTY_SNAPSHOT_BYTES;
 pub use crate::recover::read::found_dir::{RESTORE_MARKS, RESTORE_STAGE_DIR};
+pub use crate::recover::read::marker::LOG_MARKER;
 pub use crate::values::config::SEGMENT_BYTES_MAX;
 pub use crate::values::outcome::control::KRAFT_VERSION_MAX;
 
@@ -33,12 +33,12 @@ pub use crate::inspect::visitor::{DamagedPlace, SegmentVisitor};
 pub use crate::node::mismatch::{Eligibility, Lack, Mismatch, RESTORE_EPOCH_DISTANCE, Standing, Trace};
 pub use crate::node::partitions::{TopicId, partition_names, partitions_in_use};
 pub use crate::node::unknown_partitions::{UnknownPartition, UnknownPartitions};
-pub use crate::recover::decide::choose_snapshot::SnapshotPlan;
+pub use crate::recover::decide::snapshot_plan::SnapshotPlan;
 pub use crate::recover::read::after_bad_batch::data_len;
 pub use crate::recover::read::batch_reader::BatchReader;
 pub use crate::recover::read::found_dir::FoundSegment;
-pub use crate::recover::read::found_dir::small_file;
 pub use crate::recover::read::log_extent::LogExtent;
+pub use crate::recover::read::small_file::small_file;
 pub use in_order::read_in_order;
 pub use snapshots::plan_if_snapshot_unusable;
 
@@ -53,7 +53,7 @@ pub use crate::recover::decide::lost_end::Sign;
 pub use crate::recover::decide::membership::{Membership, voter_ids};
 pub use crate::recover::decide::outdated_vote::outdated_vote;
 pub use crate::recover::decide::scan_result::refuse_migration;
-pub use crate::recover::decide::vanished_log::{LOG_MARKER, check_not_vanished};
+pub use crate::recover::decide::vanished_log::check_not_vanished;
 pub use crate::recover::decide::voters::check_static_voters;
 pub use crate::recover::read::snapshot_places::is_in_place;
 pub use crate::values::snapshot::head::Inspected;
@@ -90,9 +90,15 @@ pub use crate::log_state::catalog::{Catalog, checkpoint_path};
 // Errors.
 pub use crate::node::ensemble::{JOIN_INTERRUPTED, USE_ONE_NAME};
 pub use crate::values::error::{io_kind, with_causes};
-pub use crate::values::outcome::open_error::{VANISHED_ALONE, VANISHED_OF_NODE};
+pub use crate::values::outcome::open_error::{
+    DAMAGED_RAFT_STORE, DAMAGED_WAL, VANISHED_OF_NODE, VANISHED_OF_STORE,
+};
 
 // For the tests on a simulated machine.
 pub use crate::quorum::follower::Follower;
-#[cfg(feature = "sim")]
-pub use simulation::open_alone_with_rt;
+
+// WALs and Raft stores.
+pub use crate::inspect::store_state::StoreState;
+pub use crate::recover::read::dir_kind::DirKind;
+pub use crate::store::snapshot::METADATA_PREFIX;
+pub use stores::{config_for, log_of_raft_store, log_of_wal, open_raft_store, open_wal};

@@ -21,7 +21,7 @@ use crate::lane::shared::ops::{InstallOp, LogOp, VerifiedSnapshot};
 use crate::lane::shared::order::Hold;
 use crate::lane::shared::received::is_ahead;
 use crate::lane::shared::snapshot_ops::{BulkOp, WriterId};
-use crate::lane::shared::snapshots::{EMPTY_SNAPSHOT_BYTES, check_is_newer};
+use crate::lane::shared::snapshots::check_is_newer;
 use crate::lane::shared::state::Shared;
 use crate::log_state::log::LogState;
 use crate::sync::oneshot::oneshot;
@@ -110,7 +110,10 @@ impl BulkLane {
 
     async fn create(&mut self, writer: WriterId, id: SnapshotId, span: Span) -> Result<(), SnapshotError> {
         self.check_fence()?;
-        check_is_newer(&self.shared.snapshots, id)?;
+        // A store compares the snapshots when it publishes one, and refuses none.
+        if !self.shared.config.kind.is_store() {
+            check_is_newer(&self.shared.snapshots, id)?;
+        }
         self.disk.keep_dir(&self.shared.part_dir).await?;
         self.space = 0;
         // Earlier commits do not say that the log is used now.
@@ -184,10 +187,7 @@ impl BulkLane {
     /// snapshot. Otherwise a full disk would stay full.
     async fn check_space(&mut self, writer: WriterId, bytes: u64) -> Result<(), SnapshotError> {
         let reserved = self.shared.config.disk_free_bytes_min;
-        // With an empty snapshot, a log of own records makes room.
-        let is_empty =
-            self.shared.config.has_own_records && self.part(writer).len + bytes <= EMPTY_SNAPSHOT_BYTES;
-        if reserved == 0 || is_empty {
+        if reserved == 0 {
             return Ok(());
         }
         if self.space < bytes {
@@ -213,6 +213,9 @@ impl BulkLane {
 
     async fn freeze(&mut self, writer: WriterId) -> Result<SnapshotSummary, SnapshotError> {
         let frozen = match self.prepare(writer, false).await {
+            Ok(prepared) if self.shared.config.kind.is_store() => {
+                self.replace_snapshot(writer, prepared).await
+            }
             Ok(prepared) => self.publish(&prepared).await.map(|()| prepared.summary()),
             Err(error) => Err(error),
         };
@@ -224,6 +227,22 @@ impl BulkLane {
         frozen
     }
 
+    /// The log lane publishes the snapshot of a store, because the state record names it.
+    async fn replace_snapshot(
+        &mut self,
+        writer: WriterId,
+        prepared: Prepared,
+    ) -> Result<SnapshotSummary, SnapshotError> {
+        let (summary, (answer, replaced)) = (prepared.summary(), oneshot());
+        self.shared.log_queue.push(LogOp::ReplaceSnapshot { prepared, answer })?;
+
+        let is_newest = self.shared.answer(replaced).await??;
+        if !is_newest {
+            self.remove_file(writer).await;
+        }
+        Ok(summary)
+    }
+
     /// Verifies a snapshot from the leader, and waits until the log lane has published it.
     async fn store(
         &mut self,
@@ -233,9 +252,7 @@ impl BulkLane {
     ) -> Result<StoredSnapshot, SnapshotError> {
         // What the log cannot read must not replace it.
         let check_records = self.shared.config.check_records;
-        let prepared = self.prepare(writer, check_records).await;
-        let stored = match prepared.and_then(|prepared| self.check_keeps_state(&prepared).map(|()| prepared))
-        {
+        let stored = match self.prepare(writer, check_records).await {
             Ok(prepared) => install_received(&*self.disk, &self.shared, prepared, leader, hold).await,
             Err(error) => Err(error),
         };
@@ -273,26 +290,11 @@ impl BulkLane {
             return Err(SnapshotError::Conflict { id, cause: cause.clone() });
         }
         check_is_newer(&shared.snapshots, id)?;
-        self.check_keeps_state(prepared)?;
         publish(&*self.disk, &shared.part_dir, prepared).await.map_err(|cause| self.failed(cause))?;
         shared.snapshots.published(id, prepared.summary().bytes);
         start_cleaning_if_needed(shared);
         tracing::info!(target: target!(), %id, bytes = prepared.summary().bytes, "snapshot published");
         Ok(())
-    }
-
-    /// In a log of own records, an empty snapshot must not take the place of one with records, or of one that is still written.
-    fn check_keeps_state(&self, prepared: &Prepared) -> Result<(), SnapshotError> {
-        if !self.shared.config.has_own_records || prepared.summary().bytes > EMPTY_SNAPSHOT_BYTES {
-            return Ok(());
-        }
-
-        let id = prepared.id();
-        let others = self.parts.values().filter(|part| part.path != prepared.path() && !part.removed);
-        let unfinished = others.map(|part| part.id).max();
-
-        let state = self.shared.own_snapshot().or(unfinished);
-        state.map_or(Ok(()), |state| Err(SnapshotError::WouldLoseState { id, state }))
     }
 
     async fn discard(&mut self, writer: WriterId) {

@@ -11,9 +11,11 @@
 //!
 //! Kafka waits for 60 seconds before it removes a file. This lane does not, so that a full disk gets space. The log start is stored,
 //! so that nobody fetches records whose removal has begun.
+//!
+//! For a store, the lane only deletes the files that the log lane hands it (`log_lane/purge.rs`).
 
 use crate::files::snapshot::inspect::inspect;
-use crate::files::steps::{now_ms, remove_segment};
+use crate::files::steps::{now_ms, remove_files, remove_segment};
 use crate::lane::shared::cleaning::CleanOp;
 use crate::lane::shared::ops::{LogOp, MoveStartOp};
 use crate::lane::shared::state::Shared;
@@ -47,6 +49,7 @@ pub(crate) fn start_cleaning(shared: &Arc<Shared>) -> Result<(), LogError> {
 /// Starts the lane if there may be something to clean. To be called at open, and when the log has a new snapshot.
 pub(crate) fn start_cleaning_if_needed(shared: &Arc<Shared>) {
     if shared.config.clean_every_ms > 0
+        && !shared.config.kind.is_store()
         && (shared.snapshots.all().len() > 1 || shared.log_state.with(LogState::has_segments_before_start))
     {
         // The failure is recorded and logged, and the next snapshot tries again.
@@ -68,8 +71,11 @@ async fn run(shared: Arc<Shared>, disk: Arc<dyn Disk>) {
     loop {
         match lane.next(&mut ops).await {
             Next::Calls => {
-                for CleanOp { before, answer } in ops.drain(..) {
-                    answer.send(lane.clean(before).await);
+                for op in ops.drain(..) {
+                    match op {
+                        CleanOp::Clean { before, answer } => answer.send(lane.clean(before).await),
+                        CleanOp::Delete(files) => lane.delete(files).await,
+                    }
                 }
             }
             Next::Closed => break,
@@ -152,9 +158,6 @@ impl CleaningLane {
         };
         if let Some(id) = id {
             self.verify(id).await?;
-            if let Some(state) = self.shared.state_before(id) {
-                return Err(LogError::WouldLoseState { id, state });
-            }
 
             let (answer, moved) = oneshot();
             self.shared.log_queue.push(LogOp::MoveStart(MoveStartOp { id, answer }))?;
@@ -166,6 +169,27 @@ impl CleaningLane {
             self.remove_files().await?;
         }
         Ok(self.shared.log_state.view().start)
+    }
+
+    /// Deletes the purged files of a store. After a failure, the next call or the next open tries again.
+    async fn delete(&mut self, files: Removed) {
+        self.left.segments.extend(files.segments);
+        self.left.snapshots.extend(files.snapshots);
+        if self.shared.fenced().is_some() {
+            return;
+        }
+
+        let (disk, part_dir) = (&*self.disk, &self.shared.part_dir);
+        let deleted = async {
+            disk.keep_dir(part_dir).await?;
+            remove_files(disk, part_dir, &self.left).await
+        };
+        let deleted = deleted.await.map_err(|cause| self.failed(cause));
+        if deleted.is_ok() {
+            let segments = std::mem::take(&mut self.left).segments.len();
+            Metrics::add(&self.shared.metrics.segments_removed, segments as u64);
+        }
+        record(&self.shared, &deleted.map(|()| self.shared.log_state.view().start));
     }
 
     /// The snapshot before which everything can go: Kafka's rules for size and age.
@@ -189,9 +213,6 @@ impl CleaningLane {
         for (pair, bytes) in snapshots.windows(2).zip(bytes_kept(&segments, &snapshots)) {
             let [(oldest, len), (next, _)] = pair else { continue };
             if next.end_offset > committed || shared.snapshots.is_fetched(*oldest, now) {
-                break;
-            }
-            if shared.state_before(*next).is_some() {
                 break;
             }
             let extra_bytes = bytes.saturating_sub(shared.config.retention_bytes.unwrap_or(u64::MAX));

@@ -88,10 +88,9 @@ impl ReadLane {
     async fn serve(&self, wanted: Wanted) -> Result<Fetched, LogError> {
         let mut wanted = wanted;
         loop {
-            let (ends, end_in_files, placed) = self
-                .shared
-                .log_state
-                .with(|state| (state.ends(), state.end_in_files(), state.place(wanted.from)));
+            let (ends, last_cut, end_in_files, placed) = self.shared.log_state.with(|state| {
+                (state.ends(), state.last_cut(), state.end_in_files(), state.place(wanted.from))
+            });
             if wanted.from == ends.end {
                 // The log ended later at the time of the call.
                 return Ok(Fetched::nothing(wanted.from));
@@ -99,11 +98,11 @@ impl ReadLane {
             let Some(placed) = placed else {
                 return Err(LogError::OutOfRange { offset: wanted.from, start: ends.start, end: ends.end });
             };
-            if ends.generation != wanted.generation {
+            if last_cut > wanted.generation {
                 // The limit was that of another history. Only what is committed in this one is certain.
                 wanted.limit = wanted.limit.min(ends.high_watermark);
-                wanted.generation = ends.generation;
             }
+            wanted.generation = ends.generation;
             wanted.limit = wanted.limit.min(end_in_files);
             if wanted.from >= wanted.limit {
                 return Ok(Fetched::nothing(wanted.from));
@@ -124,12 +123,6 @@ impl ReadLane {
         let key = (placed.segment, wanted.generation);
         let file = self.shared.open_segments.get(&*self.disk, key, readers, path).await?;
 
-        match Walk::new(&*file, placed, placed.floor, wanted).collect().await {
-            // The index is a cache and may be wrong: search again from the segment's first byte.
-            Err(error) if error.is_damage() && placed.floor.position > 0 => {
-                Walk::new(&*file, placed, placed.front(), wanted).collect().await
-            }
-            read => read,
-        }
+        Walk::collect_with_index(&*file, placed, wanted).await
     }
 }

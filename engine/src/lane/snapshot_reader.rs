@@ -76,7 +76,9 @@ impl SnapshotReader {
         let (sender, items) = channel(BATCHES_AHEAD - 1);
         let path = checkpoint_path(&shared.part_dir, id);
         let lane_path = path.clone();
-        shared.spawn_reader(async move |disk| lane(&*disk, lane_path, len, sender).await)?;
+        // A store may replace the file by another one with the same name at any moment.
+        let listed_len = (!shared.config.kind.is_store()).then_some(len);
+        shared.spawn_reader(async move |disk| lane(&*disk, lane_path, listed_len, sender).await)?;
         let mut stream = Stream { items, ending: Arc::clone(&shared.ending), ended: None };
         let invalid = |fault| SnapshotError::Invalid { path: path.clone(), fault };
         let Some(first) = stream.next().await? else {
@@ -208,7 +210,7 @@ impl Stream {
     }
 }
 
-async fn lane(disk: &dyn Disk, path: PathBuf, len: u64, mut items: Sender<Item>) {
+async fn lane(disk: &dyn Disk, path: PathBuf, len: Option<u64>, mut items: Sender<Item>) {
     let last = match read(disk, &path, len, &mut items).await {
         Ok(Ok(summary)) => Item::End(summary),
         Ok(Err(_)) => return,
@@ -221,10 +223,14 @@ async fn lane(disk: &dyn Disk, path: PathBuf, len: u64, mut items: Sender<Item>)
 async fn read(
     disk: &dyn Disk,
     path: &Path,
-    len: u64,
+    len: Option<u64>,
     items: &mut Sender<Item>,
 ) -> Result<Result<SnapshotSummary, SendError>, SnapshotError> {
     let file = disk.open(path, OpenHow::Read).await?;
+    let len = match len {
+        Some(len) => len,
+        None => file.len().await?,
+    };
     let mut batches = Batches::new(&*file, len);
     loop {
         match batches.next().await? {

@@ -3,8 +3,8 @@
 //! Batches are built and checked on the caller's thread, and then get their offsets (`enqueue.rs`). Nothing is durable before the
 //! ticket says so.
 //!
-//! Unlike Kafka, the log refuses a batch after a gap, so that two logs can be compared by their ends. In a log of a program's own
-//! records, a value may be empty. Kafka's tools read it, but its Raft client does not.
+//! Unlike Kafka, the log refuses a batch after a gap, so that two logs can be compared by their ends. Without
+//! `check_records`, a value may be empty. Kafka's tools read it, but its Raft client does not.
 
 use crate::files::steps::now_ms;
 use crate::lane::shared::failure::KnownFailures;
@@ -18,7 +18,6 @@ use crate::sync::semaphore::Permit;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::append::{AppendError, Appended};
 use crate::values::outcome::election_error::ElectionError;
-use std::ops::RangeInclusive;
 
 /// A leader's call: its epoch, and the failures that were received when it began.
 #[derive(Clone, Copy)]
@@ -48,8 +47,7 @@ impl AsLeader {
 
 impl MetadataLog {
     /// Queues one batch of encoded records as leader of `epoch`, after all earlier calls, and returns its offsets immediately. The
-    /// records survive a crash together, or not at all. In a log that [is alone](MetadataLog::open_alone), `epoch` is
-    /// [`last_epoch`](MetadataLog::last_epoch).
+    /// records survive a crash together, or not at all.
     ///
     /// Nothing is durable on return; wait for [`Ticket::durable`]. Batches that wait at the same time share one sync.
     ///
@@ -98,11 +96,13 @@ impl MetadataLog {
     /// tickets, and wait for each one.
     ///
     /// ```
-    /// # use kraftlog::{LogConfig, MetadataLog, bare_log::AppendError};
+    /// # use kraftlog::{Epoch, LogConfig, MetadataLog, bare_log::{AppendError, MetadataDir}};
     /// # let temporary = tempfile::tempdir()?;
     /// # kraftlog::io::rt::block_on(async {
-    /// # let (log, _) = MetadataLog::open_alone(temporary.path(), LogConfig::for_own_records()).await?;
-    /// # let (epoch, records) = (log.last_epoch(), ["any bytes"]);
+    /// # let dir = MetadataDir::open(temporary.path(), Default::default()).await?;
+    /// # let (log, _) = MetadataLog::open(dir, LogConfig::default()).await?;
+    /// # let (epoch, records) = (Epoch(1), [[1, 20, 0, 0]]);
+    /// # log.initialize_leader_epoch(epoch).await?;
     /// let end = log.end_offset();
     /// log.append_records_after(epoch, end, records).await?.durable().await?;
     ///
@@ -254,30 +254,9 @@ impl MetadataLog {
         let mut batch = self.check_leader_batch(batch)?;
         let permit = self.take_permit(batch.bytes.len())?;
         self.enqueue(permit, |tail| {
-            self.check_place(tail.order, base, epoch..=epoch, known)?;
+            check_place(tail.order, base, epoch, known)?;
             tail.push_batch(&mut batch, epoch)
         })
-    }
-
-    /// Whether batches of these epochs may begin at `base`, for a caller that assigns the offsets itself.
-    pub(super) fn check_place(
-        &self,
-        order: &Order,
-        base: Offset,
-        epochs: RangeInclusive<Epoch>,
-        known: KnownFailures,
-    ) -> Result<(), AppendError> {
-        check_continues(order.next, order.last_epoch, base, *epochs.start())?;
-        if self.shared().config.is_alone && *epochs.end() > order.last_epoch {
-            return Err(AppendError::Alone);
-        }
-        match &order.failure {
-            // A caller that has truncated the log knows what became of its appends.
-            Some(failure) if !matches!(**failure.error(), AppendError::Truncated) => {
-                failure.refuse_if_unknown(*epochs.start(), known)
-            }
-            _ => Ok(()),
-        }
     }
 
     pub(crate) fn take_permit(&self, bytes: usize) -> Result<Permit, AppendError> {
@@ -295,6 +274,18 @@ impl MetadataLog {
     /// Wall clock in milliseconds, as in batches.
     pub(crate) fn now_ms(&self) -> i64 {
         now_ms(&*self.shared().rt)
+    }
+}
+
+/// Whether a batch of this epoch may begin at `base`, for a caller that assigns the offsets itself.
+fn check_place(order: &Order, base: Offset, epoch: Epoch, known: KnownFailures) -> Result<(), AppendError> {
+    check_continues(order.next, order.last_epoch, base, epoch)?;
+    match &order.failure {
+        // A caller that has truncated the log knows what became of its appends.
+        Some(failure) if !matches!(**failure.error(), AppendError::Truncated) => {
+            failure.refuse_if_unknown(epoch, known)
+        }
+        _ => Ok(()),
     }
 }
 

@@ -83,9 +83,6 @@ impl MetadataLog {
         answered: Option<Answered>,
     ) -> Result<FollowerAppend, AppendError> {
         self.check_writable()?;
-        if self.shared().config.is_alone {
-            return Err(AppendError::Alone);
-        }
         if bytes.is_empty() {
             return Err(AppendError::Empty);
         }

@@ -9,14 +9,23 @@ use crate::values::outcome::log_error::LogError;
 use std::sync::Arc;
 
 impl MetadataLog {
-    /// Waits until everything queued before is done: durable, or failed with its own error.
+    /// Waits until everything queued before is durable.
     ///
     /// # Errors
+    /// [`LogError::AppendLost`] if an append has failed, and no caller had received that failure when this call began.
     /// [`LogError::Closed`] or [`LogError::Fenced`].
     ///
     /// # Cancel safety
     /// Dropping the future changes nothing.
     pub async fn flush(&self) -> Result<(), LogError> {
+        let known = self.shared().failures_received.now();
+        self.wait_for_queue().await?;
+        self.shared().check_no_lost_append(known)
+    }
+
+    /// Waits until everything queued before is done. It leaves the failure of an append to the caller of that append.
+    #[doc(hidden)]
+    pub async fn wait_for_queue(&self) -> Result<(), LogError> {
         let (answer, flushed) = oneshot();
         self.shared().log_queue.push(LogOp::Flush { answer })?;
         Ok(self.shared().answer(flushed).await??)
@@ -29,7 +38,7 @@ impl MetadataLog {
     /// other processes, unless there are clones of its [`MetadataDir`](crate::bare_log::MetadataDir).
     ///
     /// # Errors
-    /// [`LogError::NotTrimmed`], `Fenced`, or `Closed`.
+    /// [`LogError::AppendLost`] as for [`flush`](MetadataLog::flush), [`LogError::NotTrimmed`], `Fenced`, or `Closed`.
     /// The log is closed anyway, and everything acknowledged is durable, unless another process has changed the files. A disk that is too full for the small files is not
     /// an error: the report says that the log is not clean.
     ///
@@ -86,7 +95,8 @@ impl MetadataLog {
         self.dir_in_use().begin_close();
 
         let (answer, closed) = oneshot();
-        self.shared().log_queue.push_last(LogOp::Close { answer }).map(|()| closed)
+        let known = self.shared().failures_received.now();
+        self.shared().log_queue.push_last(LogOp::Close { known, answer }).map(|()| closed)
     }
 
     async fn end_of_close(&self, closing: &Closing) -> Result<CloseReport, LogError> {

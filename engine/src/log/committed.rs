@@ -7,7 +7,7 @@ use crate::values::outcome::log_error::LogError;
 
 impl MetadataLog {
     /// Everything below is known to be committed, and is never truncated. This includes what the log has recorded before a restart: at its close, and
-    /// about a second after an append. With Kafka's records, the [high watermark](MetadataLog::high_watermark) begins lower, and reads go by that.
+    /// about a second after an append. The [high watermark](MetadataLog::high_watermark) begins lower, and reads go by that.
     pub fn committed_end(&self) -> Offset {
         self.shared().log_state.with(|state| state.lowest_end())
     }
@@ -24,6 +24,6 @@ impl MetadataLog {
     #[doc(hidden)]
     pub async fn record_committed(&self) -> Result<(), LogError> {
         self.shared().log_queue.push(LogOp::RenewState)?;
-        self.flush().await
+        self.wait_for_queue().await
     }
 }

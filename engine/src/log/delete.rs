@@ -45,7 +45,7 @@ impl MetadataLog {
         let cleaning = &self.shared().cleaning;
         start_cleaning(self.shared())?;
         let (answer, cleaned) = oneshot();
-        cleaning.queue().push(CleanOp { before, answer })?;
+        cleaning.queue().push(CleanOp::Clean { before, answer })?;
         self.shared().answer(cleaned).await?
     }
 }

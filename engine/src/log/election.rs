@@ -51,7 +51,7 @@ impl MetadataLog {
     /// ```
     ///
     /// # Errors
-    /// [`ElectionError::VoteNotWritten`], `Alone`, `Fenced`, or `Closed`. Do not grant the vote then.
+    /// [`ElectionError::VoteNotWritten`], `Fenced`, or `Closed`. Do not grant the vote then.
     ///
     /// # Cancel safety
     /// The vote may be recorded anyway. The same request can be repeated.

@@ -86,13 +86,7 @@ impl MetadataLog {
     }
 
     /// Ends the leadership of this log. Appends that are queued still become durable; later ones are refused.
-    ///
-    /// It has no effect on a log that [is alone](MetadataLog::open_alone).
     pub fn resign(&self) {
-        if self.shared().config.is_alone {
-            return;
-        }
-
         self.shared().log_queue.with(|order, _| order.end_leadership());
         self.shared().log_state.wake_all();
         self.shared().report_role();
@@ -115,15 +109,12 @@ impl MetadataLog {
         let (answer, begun) = oneshot();
         self.shared().log_queue.push_with(|order| {
             let (last, led) = (order.last_epoch, order.leading);
-            if self.shared().config.is_alone && epoch.0 > last.0.saturating_add(1) {
-                return Err(ElectionError::Skips { given: epoch });
-            }
             if epoch > last {
                 order.last_epoch = epoch;
                 order.end_leadership();
             }
             let op = BeginEpochOp { epoch, last, led, turn: order.turn, answer };
-            Ok((LogOp::BeginEpoch(op), ()))
+            Ok::<_, ElectionError>((LogOp::BeginEpoch(op), ()))
         })?;
         self.shared().answer(begun).await?
     }

@@ -1,14 +1,13 @@
 //! The handle of an open log: its offsets, epochs, and voters. The operations are in the other files of `log/`.
 
 use crate::files::dir::DirInUse;
-use crate::lane::shared::ops::LogOp;
 use crate::lane::shared::state::Shared;
 use crate::log_state::catalog::checkpoint_path;
 use crate::log_state::log::{Ends, LogState};
 use crate::log_state::watch::Watch;
 use crate::metrics::Metrics;
+use crate::sync::OnceLock;
 use crate::sync::oneshot::Receiver;
-use crate::sync::{OnceLock, Ordering};
 use crate::values::error::QueueClosed;
 use crate::values::ids::{Epoch, Offset, SnapshotId, VoterSet};
 use crate::values::outcome::close::CloseReport;
@@ -23,24 +22,23 @@ use std::sync::Arc;
 /// The metadata log of one open directory. Clones share it. Dropping the last one finishes what is queued and frees the
 /// directory.
 ///
-/// This guide is for a program with records or a consensus of its own. The [front page](crate) has a short program for each. All
-/// others use a [`Member`](crate::Member), which keeps these rules for them.
+/// This guide is for a KRaft node with a consensus of its own, such as a port of Kafka's Raft. Other nodes use a
+/// [`Member`](crate::Member), which keeps these rules for them. Without Kafka, use a [`Wal`](crate::Wal) or a
+/// [`RaftStore`](crate::RaftStore).
 ///
 /// # The usual call of each job
 ///
-/// A library such as openraft or raft-rs has [its own table](#the-store-of-a-raft-library).
-///
-/// | job | records of your own | a consensus of your own |
-/// | --- | --- | --- |
-/// | open | [`open_alone`](Self::open_alone) | [`Node::open_log`](crate::node::Node::open_log) |
-/// | take a role | | [`vote`](Self::vote), then [`become_leader`](Self::become_leader) or [`follow`](Self::follow) |
-/// | append | [`append_records`](Self::append_records) | the same; a follower calls [`apply_fetch`](Self::apply_fetch) |
-/// | wait until it is durable | [`Ticket::durable`](crate::bare_log::Ticket::durable) | the same |
-/// | commit | | [`update_high_watermark`](Self::update_high_watermark); [`committed`](Self::committed) waits for it |
-/// | rebuild your state | [`replay`](Self::replay) | for Kafka's records, a [`Loader`](crate::loader::Loader), which also writes snapshots; else `replay` |
-/// | read from an offset | [`read`](Self::read) | for a follower, [`answer_fetch`](Self::answer_fetch) |
-/// | store your state | [`create_snapshot`](Self::create_snapshot) | the same, if you have no `Loader` |
-/// | free space | [`free_before`](Self::free_before) | the log [cleans](Self::clean) itself behind its snapshots |
+/// | job | call |
+/// | --- | --- |
+/// | open | [`Node::open_log`](crate::node::Node::open_log) |
+/// | take a role | [`vote`](Self::vote), then [`become_leader`](Self::become_leader) or [`follow`](Self::follow) |
+/// | append | [`append_records`](Self::append_records); a follower calls [`apply_fetch`](Self::apply_fetch) |
+/// | wait until it is durable | [`Ticket::durable`](crate::bare_log::Ticket::durable) |
+/// | commit | [`update_high_watermark`](Self::update_high_watermark); [`committed`](Self::committed) waits for it |
+/// | rebuild your state | for Kafka's records, a [`Loader`](crate::loader::Loader), which also writes snapshots; else [`replay`](Self::replay) |
+/// | read from an offset | [`read`](Self::read); for a follower, [`answer_fetch`](Self::answer_fetch) |
+/// | store your state | [`create_snapshot`](Self::create_snapshot), if you have no `Loader` |
+/// | free space | the log [cleans](Self::clean) itself behind its snapshots |
 ///
 /// Most other methods are steps of these, with the names of Kafka's interface `RaftLog`. They are for a port of Kafka's Raft.
 ///
@@ -54,7 +52,6 @@ use std::sync::Arc;
 /// | [`append_records_and_wait`](Self::append_records_and_wait) | your thread may block until they are durable | encoded records | the thread waits |
 /// | [`append_as_leader`](Self::append_as_leader) | you build your own batches | one batch | it fails |
 /// | [`append_and_wait`](Self::append_and_wait) | you build them, and your thread may block | one batch | the thread waits |
-/// | [`append_entries`](Self::append_entries) | a Raft library assigns indexes and terms | entries | the task waits |
 /// | [`append_at`](Self::append_at) | your consensus assigns the offsets, and builds the batches | one batch | it fails |
 /// | [`append_as_follower`](Self::append_as_follower) | you follow, and do the other steps of `apply_fetch` yourself | the leader's batches | it fails |
 ///
@@ -64,20 +61,6 @@ use std::sync::Arc;
 /// A thread that may block is fastest with `append_records_and_wait`. It may then write to the log itself,
 /// also the batches of other clients. So it must have the same permissions and file descriptors as the rest
 /// of the process. A thread with a sandbox of its own should use tickets.
-///
-/// # The store of a Raft library
-///
-/// [`open`](Self::open) the log with [`LogConfig::for_own_records`](crate::LogConfig::for_own_records). An index is an offset, and a term is an epoch. The log
-/// knows no leader and no voters then. In the repository, `engine/examples/openraft` is a complete store.
-///
-/// | your Raft asks to | call |
-/// | --- | --- |
-/// | append entries | [`append_entries`](Self::append_entries) |
-/// | read entries; a term | [`read`](Self::read) with `Isolation::Uncommitted`; [`epoch_at`](Self::epoch_at) |
-/// | remove a suffix | [`truncate_to`](Self::truncate_to) |
-/// | remove a prefix, or continue after a snapshot that you keep | [`start_at`](Self::start_at) |
-/// | store and read its vote | [`store_own_state`](Self::store_own_state), [`own_state`](Self::own_state) |
-/// | store and read its commit index | [`update_high_watermark`](Self::update_high_watermark), [`high_watermark`](Self::high_watermark) |
 ///
 /// # With a consensus of your own
 ///
@@ -281,9 +264,7 @@ impl MetadataLog {
     }
 
     /// Everything below is committed, as far as [`update_high_watermark`](MetadataLog::update_high_watermark) was told.
-    /// Reads and replays go by it. After open it is the end of the newest snapshot, or else the log start. With
-    /// [your own records](crate::LogConfig::for_own_records), it is the [`committed_end`](MetadataLog::committed_end) then. In a log that
-    /// [is alone](MetadataLog::open_alone), it is the durable end.
+    /// Reads and replays go by it. After open it is the end of the newest snapshot, or else the log start.
     #[doc(alias("commit index"))]
     pub fn high_watermark(&self) -> Offset {
         self.ends().high_watermark
@@ -312,23 +293,11 @@ impl MetadataLog {
     /// What is committed is never truncated, also not after a restart. So use the leader's value only if its log is equal up to
     /// the end of this one. [`apply_fetch`](MetadataLog::apply_fetch) takes care of it.
     pub fn update_high_watermark(&self, offset: Offset) -> Offset {
-        let shared = self.shared();
-        let (before, after) = shared.log_state.change(|state| {
-            // No other node has the records of a log that is alone.
-            let ends = state.ends();
-            let end = if state.is_alone { ends.durable_end } else { ends.end };
+        self.shared().log_state.change(|state| {
+            let end = state.ends().end;
             state.quorum_committed(offset.min(end), end);
-            (ends.high_watermark, state.ends().high_watermark)
-        });
-
-        if after > before
-            && shared.config.has_own_records
-            && shared.is_commit_recorded.swap(false, Ordering::SeqCst)
-        {
-            // A closed log records nothing more.
-            let _ = shared.log_queue.push(LogOp::NoteCommit);
-        }
-        after
+            state.ends().high_watermark
+        })
     }
 
     /// Waits until everything below `offset` is committed. That may be records of a newer leader, which have replaced those of the

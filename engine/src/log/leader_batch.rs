@@ -9,6 +9,9 @@ use kraftlog_codecs::batch::{
 };
 use kraftlog_codecs::error::DecodeError;
 
+/// The first record may be much larger than the others, so the buffer for a batch begins no larger than this.
+const GUESS_BYTES_MAX: usize = 8 << 20;
+
 /// Exactly one batch, which has passed all checks of a leader.
 pub(crate) struct LeaderBatch {
     pub(crate) bytes: Vec<u8>,
@@ -27,9 +30,6 @@ impl LeaderBatch {
         let batch = parse(config, &bytes)?;
         batch.check_crc().map_err(bad_batch)?;
         let summary = check_records(config, &batch)?;
-        if config.is_alone && summary.changes_quorum() {
-            return Err(AppendError::Alone);
-        }
         Ok(LeaderBatch::new(bytes, summary))
     }
 
@@ -45,7 +45,7 @@ impl LeaderBatch {
         let Some(first) = records.peek() else { return Err(AppendError::Empty) };
         let first_bytes = first.as_ref().len();
         let likely_bytes = batch_bytes_if_equal(first_bytes, &records);
-        let mut bytes = Vec::with_capacity(likely_bytes.min(config.batch_bytes_max));
+        let mut bytes = Vec::with_capacity(likely_bytes.min(config.batch_bytes_max).min(GUESS_BYTES_MAX));
 
         let summary = build_at_end(&mut bytes, config, epoch, timestamp, records)?;
         Ok(LeaderBatch::new(bytes, summary))
@@ -85,7 +85,7 @@ pub(super) fn build_at_end<R: AsRef<[u8]>>(
     if header.records_count > config.batch_records_max {
         return Err(too_large(config, header.size(), header.records_count));
     }
-    check_fits_segment(header.size(), config.segment_bytes_max)?;
+    check_fits_segment(header.size(), config.leader_segment_bytes_max())?;
 
     if config.check_records {
         check_records(config, &Batch::parse(&bytes[start..]).map_err(bad_batch)?)

@@ -38,7 +38,11 @@ impl MetadataLog {
             if order.last_epoch == epoch {
                 order.end_leadership();
             }
-            (was_counting, order.failure.as_ref().and_then(|failure| failure.error_in(epoch)))
+            let failure = order.failure.as_ref().filter(|failure| failure.error_in(epoch).is_some());
+            (
+                was_counting,
+                failure.inspect(|failure| failure.deliver()).map(|failure| Arc::clone(failure.error())),
+            )
         });
 
         // Each task that is woken comes here, too, and must not wake the others again.

@@ -1,6 +1,6 @@
-//! The use of the spare file of a log of own records, by a call that makes room on a full disk.
+//! The use of the spare file of a store, by a snapshot on a full disk.
 
-use crate::lane::shared::ops::{Lend, LogOp};
+use crate::lane::shared::ops::LogOp;
 use crate::log::handle::MetadataLog;
 use crate::sync::oneshot::oneshot;
 
@@ -9,9 +9,9 @@ pub(crate) struct Loan(MetadataLog);
 
 impl Loan {
     /// The step that follows gets the error if there is still no space, or if the log is closed or fenced.
-    pub(crate) async fn begin(log: &MetadataLog, when: Lend) -> Loan {
+    pub(crate) async fn begin(log: &MetadataLog) -> Loan {
         let (loan, (answer, lent)) = (Loan(log.clone()), oneshot());
-        if log.shared().log_queue.push(LogOp::LendSpare { when, answer }).is_ok() {
+        if log.shared().log_queue.push(LogOp::LendSpare { answer }).is_ok() {
             let _ = log.shared().answer(lent).await;
         }
         loan

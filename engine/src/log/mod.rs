@@ -9,9 +9,7 @@ pub(crate) mod append;
 pub(crate) mod read;
 pub(crate) mod replay;
 
-pub(crate) mod entries;
 pub(crate) mod free;
-pub(crate) mod own_state;
 
 pub(crate) mod close;
 pub(crate) mod election;
@@ -27,6 +25,7 @@ mod committed;
 pub(crate) mod conflict;
 pub(crate) mod delete;
 mod enqueue;
+pub(crate) mod entries;
 pub(crate) mod handle;
 pub(crate) mod leader_batch;
 pub(crate) mod leader_steps;
@@ -36,6 +35,7 @@ pub(crate) mod member_steps;
 pub(crate) mod publish_metrics;
 pub(crate) mod replace;
 mod role_steps;
+mod store_steps;
 pub(crate) mod ticket;
 pub(crate) mod truncate;
 mod wait;

@@ -9,7 +9,6 @@ use crate::log::handle::{KeepsOpen, MetadataLog};
 use crate::sync::blocking::block_on;
 use crate::sync::oneshot::{Sender, oneshot};
 use crate::values::config::LogConfig;
-use crate::values::ids::Offset;
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::OpenReport;
 use kraftlog_io::Disk;
@@ -27,16 +26,12 @@ impl MetadataLog {
     /// process, this waits for it.
     ///
     /// # Errors
-    /// [`OpenError`]. A refusal changes nothing, except that a missing partition directory is created.
+    /// [`OpenError`]. [`OpenError::WrongKind`] for the directory of a `Wal` or a `RaftStore`. A refusal changes nothing, except that a missing partition directory is created.
     ///
     /// # Cancel safety
     /// Dropping the future closes the log again as soon as it is open. The next open in this process waits for that.
-    pub async fn open(
-        dir: MetadataDir,
-        mut config: LogConfig,
-    ) -> Result<(MetadataLog, OpenReport), OpenError> {
+    pub async fn open(dir: MetadataDir, config: LogConfig) -> Result<(MetadataLog, OpenReport), OpenError> {
         config.check()?;
-        config.has_own_records = config.is_alone || (config.has_own_records && !config.check_records);
         let lease = loop {
             if let Some(lease) = dir.inner().claim_log() {
                 break Arc::new(lease);
@@ -58,16 +53,7 @@ impl MetadataLog {
         )?;
         let opened = opened.into_answer().await.unwrap_or(Err(OpenError::LaneGone));
         opening.0 = Weak::new();
-        let (log, report) = opened.map(|(open, report)| (MetadataLog::new(open, in_use), report))?;
-
-        // A removal could not store its start, and has removed the snapshot at the old one. A Raft needs the epoch before the start.
-        if log.shared().config.is_raft_store()
-            && log.start_offset() > Offset::ZERO
-            && let Some(id) = log.earliest_snapshot().filter(|id| id.end_offset > log.start_offset())
-        {
-            let _ = log.delete_before(id).await;
-        }
-        Ok((log, report))
+        opened.map(|(open, report)| (MetadataLog::new(open, in_use), report))
     }
 
     /// As [`open`](MetadataLog::open), blocking this thread.

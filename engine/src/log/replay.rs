@@ -61,7 +61,6 @@ pub enum Replayed {
     ///
     /// After a restart, the high watermark is the end of the newest snapshot until the quorum tells more. So records that were
     /// acknowledged before the restart follow only after [`update_high_watermark`](MetadataLog::update_high_watermark).
-    /// A log of [your own records](crate::LogConfig::for_own_records) begins with all that it knew to be committed.
     ///
     /// The state is now that of a snapshot with this id, which
     /// [`create_snapshot`](MetadataLog::create_snapshot) accepts if there are new records since the last one,

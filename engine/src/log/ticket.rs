@@ -13,7 +13,7 @@ use std::task::Poll;
 
 /// The offsets of an append, and the wait until they are durable.
 ///
-/// Dropping a ticket changes nothing: the batch still becomes durable, or fails. If it fails and no caller receives that, the log refuses the
+/// Dropping a ticket does not cancel the append. If it fails and no caller receives that, the next `flush` or `close` reports it, or the log refuses the
 /// next append of the leader with [`AppendError::EarlierFailed`], because its records may need those that are missing.
 #[must_use = "nothing is durable before the ticket says so"]
 pub struct Ticket {

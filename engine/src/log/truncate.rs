@@ -14,8 +14,7 @@ impl MetadataLog {
     /// end. If the log ends at or below `offset`, it does not change. A crash during the call can leave any end between the old and the new one, but no hole.
     ///
     /// From the call on, no append is accepted until the answer, and appends that wait fail with
-    /// [`AppendError::Truncated`](crate::bare_log::AppendError::Truncated). In a log of [your own records](crate::LogConfig::for_own_records),
-    /// they are written first.
+    /// [`AppendError::Truncated`](crate::bare_log::AppendError::Truncated).
     ///
     /// # Errors
     /// [`LogError::Committed`], `IsLeader`, `Damaged`, and `NotTruncated` leave the log unchanged. After `Fenced`, the next open finds its end.

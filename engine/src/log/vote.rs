@@ -49,9 +49,6 @@ impl MetadataLog {
         epoch: Epoch,
         change: VoteChange,
     ) -> Result<VoteOutcome, ElectionError> {
-        if self.shared().config.is_alone {
-            return Err(ElectionError::Alone);
-        }
         if let VoteChange::Follow(node) | VoteChange::Lead(node) = change
             && node.0 < 0
         {

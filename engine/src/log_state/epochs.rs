@@ -8,11 +8,13 @@
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::position::{EpochEnd, Validity};
 use kraftlog_codecs::epochs::EpochEntry;
+use std::sync::Arc;
 
 /// The leader epochs of one log.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct EpochCache {
-    entries: Vec<EpochEntry>,
+    /// Shared, so that a read can take a clone without copying them.
+    entries: Arc<Vec<EpochEntry>>,
 }
 
 /// What answers about epochs depend on, in addition to the epochs.
@@ -29,7 +31,7 @@ pub(crate) struct Extent {
 impl EpochCache {
     /// From entries in ascending order.
     pub(crate) fn new(entries: Vec<EpochEntry>) -> EpochCache {
-        let cache = EpochCache { entries };
+        let cache = EpochCache { entries: Arc::new(entries) };
         cache.check();
         cache
     }
@@ -50,21 +52,24 @@ impl EpochCache {
         }
         // An epoch without any batch leaves no entry.
         self.cut(start);
-        self.entries.push(EpochEntry { epoch: epoch.0, start_offset: start.0 });
-        self.check();
+        Arc::make_mut(&mut self.entries).push(EpochEntry { epoch: epoch.0, start_offset: start.0 });
     }
 
     /// The log ends at `end`: forgets epochs that begin there or later.
     pub(crate) fn cut(&mut self, end: Offset) {
-        self.entries.retain(|entry| entry.start_offset < end.0);
+        let staying = self.entries.partition_point(|entry| entry.start_offset < end.0);
+        if staying < self.entries.len() {
+            Arc::make_mut(&mut self.entries).truncate(staying);
+        }
     }
 
     /// The log starts at `start`: its epoch begins there, earlier ones are forgotten.
     pub(crate) fn cut_before(&mut self, start: Offset) {
         let covering = self.entries.partition_point(|entry| entry.start_offset <= start.0);
         let Some(index) = covering.checked_sub(1) else { return };
-        self.entries.drain(..index);
-        self.entries[0].start_offset = start.0;
+        let entries = Arc::make_mut(&mut self.entries);
+        entries.drain(..index);
+        entries[0].start_offset = start.0;
     }
 
     /// Newest epoch of the log, or of the snapshot that it starts with; 0 if there is neither.
@@ -125,11 +130,10 @@ impl EpochCache {
         epoch_at(&self.entries, offset)
     }
 
-    /// The epochs of the offsets in `[from, to)`.
-    pub(crate) fn between(&self, from: Offset, to: Offset) -> &[EpochEntry] {
-        let first = self.entries.partition_point(|entry| entry.start_offset <= from.0).saturating_sub(1);
-        let end = self.entries.partition_point(|entry| entry.start_offset < to.0).max(first);
-        &self.entries[first..end]
+    /// The epochs of the offsets from `offset` on.
+    pub(crate) fn since(&self, offset: Offset) -> &[EpochEntry] {
+        let first = self.entries.partition_point(|entry| entry.start_offset <= offset.0).saturating_sub(1);
+        &self.entries[first..]
     }
 
     pub(crate) fn check(&self) {

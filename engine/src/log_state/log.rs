@@ -23,7 +23,6 @@ use crate::sync::fence::Fence;
 use crate::values::ids::{Epoch, Offset, SnapshotId, VoterSet};
 use crate::values::position::EpochEnd;
 use bytes::Bytes;
-use kraftlog_codecs::epochs::EpochEntry;
 use std::sync::Arc;
 
 /// The offsets of a log at one moment.
@@ -60,6 +59,8 @@ impl Ends {
 /// The log, as recovery found it or left it.
 pub(crate) struct Recovered {
     pub(crate) start: Offset,
+    /// In a store: the epoch of the record before the start. A KRaft log has it in the name of a snapshot.
+    pub(crate) start_epoch: Option<Epoch>,
     pub(crate) end: Offset,
     /// The `committed` offset in the state file. It stays binding until the high watermark reaches it again.
     pub(crate) committed: Offset,
@@ -82,6 +83,7 @@ pub(crate) struct LogState {
     end: Offset,
     /// Epoch of the record before the log start, and so the last one of an empty log; 0 if there is none.
     epoch_before: Epoch,
+    is_store: bool,
     durable_end: Offset,
     /// If true, the batches above the durable end are in `recent`, and may be missing in the segment.
     pub(crate) has_unwritten_group: bool,
@@ -95,6 +97,8 @@ pub(crate) struct LogState {
     /// Where the log will end, while a truncation runs. The high watermark stays below it.
     truncating_to: Option<Offset>,
     generation: u64,
+    /// The generation that began with the last truncation or replacement of the log.
+    last_cut: u64,
     /// Oldest first; the last one is active.
     segments: Vec<(SegmentId, Segment)>,
     next_segment: u64,
@@ -107,8 +111,10 @@ pub(crate) struct LogState {
     snapshots: Catalog,
     /// The other logs, while a `Leadership` counts them. They say nothing about a log that was truncated or replaced since.
     pub(super) replicas: Option<Replicas>,
-    /// The log belongs to no quorum, so what is durable is committed.
-    pub(crate) is_alone: bool,
+    /// In a store: the records below this offset are committed as soon as they are durable.
+    pub(super) commit_goal: Offset,
+    /// In a store: its snapshot, also if the file is lost and [`snapshots`](Self::snapshots) does not list it.
+    pub(crate) store_snapshot: Option<SnapshotId>,
     fence: Arc<Fence>,
 }
 
@@ -122,8 +128,7 @@ pub(crate) struct Placed {
     /// The next segment or the end of the log.
     pub(crate) end: Offset,
     pub(crate) floor: Floor,
-    /// The epochs of the offsets in the segment.
-    pub(crate) epochs: Vec<EpochEntry>,
+    pub(crate) epochs: EpochCache,
 }
 
 impl Placed {
@@ -146,14 +151,26 @@ pub(crate) struct NewEnd {
 impl LogState {
     /// The high watermark starts at the end of the newest snapshot, or at the log start.
     pub(crate) fn new(found: Recovered, recent_bytes_max: usize, fence: Arc<Fence>) -> LogState {
-        let Recovered { start, end, committed, segments, last, epochs, control, marks, snapshots } = found;
+        let Recovered {
+            start,
+            start_epoch,
+            end,
+            committed,
+            segments,
+            last,
+            epochs,
+            control,
+            marks,
+            snapshots,
+        } = found;
         let snapshot_end = snapshots.latest().map_or(start, |id| id.end_offset);
         let at_start = snapshots.known().filter(|(id, _)| id.end_offset == start);
-        let epoch_before = at_start.map(|(id, _)| id.epoch).max().unwrap_or(Epoch::ZERO);
+        let epoch_before = start_epoch.or(at_start.map(|(id, _)| id.epoch).max()).unwrap_or(Epoch::ZERO);
         let mut log_state = LogState {
             start,
             end,
             epoch_before,
+            is_store: start_epoch.is_some(),
             durable_end: end,
             has_unwritten_group: false,
             high_watermark: snapshot_end.clamp(start, end),
@@ -162,6 +179,7 @@ impl LogState {
             committed: committed.min(end),
             truncating_to: None,
             generation: 0,
+            last_cut: 0,
             segments: Vec::new(),
             next_segment: 0,
             last,
@@ -171,7 +189,8 @@ impl LogState {
             recent: RecentBatches::new(recent_bytes_max),
             snapshots,
             replicas: None,
-            is_alone: false,
+            commit_goal: Offset::ZERO,
+            store_snapshot: None,
             fence,
         };
         for segment in segments {
@@ -270,6 +289,35 @@ impl LogState {
         Ok(())
     }
 
+    /// As [`prepare_truncation`](LogState::prepare_truncation), for a store that discards its log, which lacks the entry before `id`.
+    pub(crate) fn prepare_restart(&mut self, id: SnapshotId) -> Result<(), Offset> {
+        let committed = self.lowest_end();
+        if id.end_offset <= committed || self.epoch_at(committed - 1) > Some(id.epoch) {
+            return Err(committed);
+        }
+        self.prepare_truncation(id.end_offset.min(self.end))
+    }
+
+    /// A store discards its log, which continues after `id`. Returns the old segments.
+    pub(crate) fn restart(&mut self, id: SnapshotId) -> Vec<Offset> {
+        let segments = self.segments().map(|segment| segment.base).collect();
+        self.replace_by(id, None, None).expect("there is no kraft.version to refuse");
+        segments
+    }
+
+    /// The only snapshot of a store is this one now. Returns the previous one, if its file has another name.
+    pub(crate) fn set_store_snapshot(&mut self, id: SnapshotId, bytes: u64) -> Option<SnapshotId> {
+        self.snapshots = Catalog::default();
+        self.snapshots.insert(id, bytes);
+        self.raise_high_watermark(id.end_offset);
+        self.store_snapshot.replace(id).filter(|previous| *previous != id)
+    }
+
+    /// The queued records are gone, so other ones may get their offsets.
+    pub(crate) fn forget_queued_commits(&mut self) {
+        self.commit_goal = self.commit_goal.min(self.end);
+    }
+
     /// The truncation does not take place.
     pub(crate) fn keep_end(&mut self) {
         self.truncating_to = None;
@@ -297,6 +345,7 @@ impl LogState {
         self.replicas = None;
         self.recent.clear();
         self.generation += 1;
+        self.last_cut = self.generation;
         self.check();
         removed
     }
@@ -355,9 +404,6 @@ impl LogState {
         self.last = self.last.filter(|last| last.segment >= first);
         self.epochs.cut_before(start);
         self.marks.remove_before(start);
-        if self.recent.range().is_some_and(|(base, _)| base < start) {
-            self.recent.clear();
-        }
         self.generation += 1;
         self.check();
         removed
@@ -388,6 +434,7 @@ impl LogState {
         self.replicas = None;
         self.recent.clear();
         self.generation += 1;
+        self.last_cut = self.generation;
         self.check();
         Ok(())
     }
@@ -402,6 +449,11 @@ impl LogState {
             generation: self.generation,
             is_fenced: self.fence.get().is_some(),
         }
+    }
+
+    /// A read that began in an earlier [generation](Ends::generation) may have found records that were replaced since.
+    pub(crate) fn last_cut(&self) -> u64 {
+        self.last_cut
     }
 
     /// Everything below can be read from the segments.
@@ -440,6 +492,9 @@ impl LogState {
         if offset < Offset::ZERO || offset != self.start - 1 {
             return self.epochs.at(offset).filter(|_| offset < self.end);
         }
+        if self.is_store {
+            return Some(self.epoch_before);
+        }
         self.snapshots.known().rfind(|(id, _)| id.end_offset == self.start).map(|(id, _)| id.epoch)
     }
 
@@ -457,6 +512,10 @@ impl LogState {
     /// The epoch that was begun at the log end and has no batch.
     pub(crate) fn empty_epoch(&self) -> Option<Epoch> {
         self.epochs.last().filter(|last| *last > self.last_written_epoch())
+    }
+
+    pub(crate) fn last_batch(&self) -> Option<LastBatch> {
+        self.last
     }
 
     pub(crate) fn epochs(&self) -> &EpochCache {
@@ -545,7 +604,7 @@ impl LogState {
             bytes: segment.bytes,
             end,
             floor: segment.floor(offset),
-            epochs: self.epochs.between(segment.base, end).to_vec(),
+            epochs: self.epochs.clone(),
         })
     }
 
@@ -565,17 +624,22 @@ impl LogState {
     }
 
     /// What `kraftlog.state` says about this log. To be called when everything written is durable.
-    pub(crate) fn state(&self, clean: bool, checked_level: i16) -> State {
-        let segments = self.segments().map(|segment| SegmentLen { base: segment.base, bytes: segment.bytes });
+    ///
+    /// Its segments and epochs begin with those of the record before `lists_from`.
+    pub(crate) fn state(&self, lists_from: Offset) -> State {
+        let first = self.segments.partition_point(|(_, segment)| segment.base < lists_from).saturating_sub(1);
+        let segments = self.segments[first..]
+            .iter()
+            .map(|(_, segment)| SegmentLen { base: segment.base, bytes: segment.bytes });
         State {
-            clean,
             start: self.start,
+            start_epoch: if self.is_store { self.epoch_before } else { Epoch::ZERO },
+            snapshot: self.store_snapshot,
             durable_end: self.durable_end,
             last: self.last,
             committed: self.committed(),
-            checked_level,
             segments: segments.collect(),
-            epochs: self.epochs.entries().to_vec(),
+            epochs: self.epochs.since(lists_from - 1).to_vec(),
             control: self.control.offsets().into_iter().filter(|offset| *offset >= self.start).collect(),
             marks: self.marks.to_store(),
             control_from: Some(self.control.complete_from().max(self.start)),
@@ -668,12 +732,6 @@ impl LogState {
         );
         self.segments().for_each(Segment::check);
         self.epochs.check();
-        let recent = self.recent.range();
-        assert!(
-            recent.is_none_or(|(base, _)| base >= self.start),
-            "recent batches {recent:?}, the log starts at {}",
-            self.start
-        );
     }
 }
 

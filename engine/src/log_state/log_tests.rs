@@ -94,6 +94,7 @@ fn empty() -> (LogState, Plain) {
     let recovered = Recovered {
         marks: Marks::default(),
         start: Offset(0),
+        start_epoch: None,
         end: Offset(0),
         committed: Offset(0),
         segments: vec![Segment::new(Offset(0))],

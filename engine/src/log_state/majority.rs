@@ -1,4 +1,4 @@
-//! The high watermark of a leader that lets the log count its followers, and of a log that is alone.
+//! The high watermark of a leader that lets the log count its followers, and that of a store.
 //!
 //! A fetch and the leader's own sync each raise it in the same step, with the voters that the log has at that moment. So a voter set counts
 //! from its append on, as in Kafka, and no task has to watch the disk.
@@ -15,10 +15,15 @@ impl LogState {
         self.replicas = Some(replicas);
     }
 
-    /// From now on, this log is its own majority.
-    pub(crate) fn start_alone(&mut self) {
-        self.is_alone = true;
+    /// In a store: the records below `end` are committed, including those that are not written yet.
+    pub(crate) fn commit_when_durable(&mut self, end: Offset) {
+        self.commit_goal = self.commit_goal.max(end);
         self.commit_by_majority();
+    }
+
+    /// The high watermark that the log will have when the queued records are durable.
+    pub(crate) fn commit_end(&self) -> Offset {
+        self.ends().high_watermark.max(self.commit_goal)
     }
 
     /// Returns false if the log did not count for this epoch.
@@ -49,8 +54,8 @@ impl LogState {
     /// Commits what is durable on a majority of the voters.
     pub(crate) fn commit_by_majority(&mut self) {
         let own_end = self.ends().durable_end;
-        if self.is_alone {
-            return self.quorum_committed(own_end, own_end);
+        if self.commit_goal > Offset::ZERO {
+            return self.quorum_committed(self.commit_goal, own_end);
         }
 
         let Some(epoch) = self.replicas.as_ref().map(|replicas| replicas.epoch) else { return };

@@ -69,8 +69,10 @@ impl Segment {
     pub(crate) fn truncate(&mut self, bytes: u64) {
         assert!(bytes <= self.bytes, "truncation of a segment of {} bytes to {bytes}", self.bytes);
         self.bytes = bytes;
-        self.index.retain(|entry| i64::from(entry.position).cast_unsigned() < bytes);
+        self.index
+            .truncate(self.index.partition_point(|entry| i64::from(entry.position).cast_unsigned() < bytes));
         self.indexer = Indexer::new(self.base);
+        self.indexer.continue_after(&self.index, bytes);
         if bytes == 0 {
             self.first_timestamp = None;
         }
@@ -152,6 +154,13 @@ impl Indexer {
                 Some((last.timestamp, Offset(base.0.saturating_add(i64::from(last.relative_offset)))));
         }
         indexer
+    }
+
+    /// The next batch is at `position`, after these entries. Kafka counts from 0 after a truncation or a restart, so
+    /// a segment that grows little between them would never get an entry.
+    pub(crate) fn continue_after(&mut self, index: &[OffsetEntry], position: u64) {
+        let last_entry = index.last().map_or(0, |entry| i64::from(entry.position).cast_unsigned());
+        self.bytes_since_entry = position.saturating_sub(last_entry);
     }
 
     /// Adds entries as if they were created here and not written yet.

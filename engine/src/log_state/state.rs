@@ -22,6 +22,7 @@
 use crate::log_state::epochs::epoch_at;
 use crate::log_state::marks::Marks;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::kind::LogKind;
 use crate::values::outcome::open_report::{FIRST_LINE, StateFault};
 use kraftlog_codecs::crc::crc32c;
 use kraftlog_codecs::epochs::EpochEntry;
@@ -29,7 +30,9 @@ use std::fmt::Write as _;
 
 /// Name of the file.
 pub const STATE_FILE: &str = "kraftlog.state";
-/// More than the largest that we write: 100,000 epochs and segments.
+/// The longest list of segments, epochs, or control records in the file.
+pub(crate) const LIST_ENTRIES_MAX: usize = 100_000;
+/// More than the largest file with such lists.
 pub(crate) const STATE_BYTES_MAX: usize = 16 << 20;
 /// The size of the largest group if the file does not have it.
 pub(crate) const GROUP_BYTES_MAX_UNKNOWN: u64 = 16 << 20;
@@ -56,13 +59,33 @@ pub(crate) struct SegmentLen {
     pub(crate) bytes: u64,
 }
 
+/// In a [state record](crate::log_state::state_record): the `kraftlog.state` whose lists it continues.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Continues {
+    /// The [`record_number`](State::record_number) in that file.
+    pub(crate) record_number: u64,
+    /// Below this offset, the log has not changed since that file was written. The `last` batch of the record ends here.
+    pub(crate) end: Offset,
+}
+
+impl Continues {
+    /// False if `file` is older than the one that the record continues.
+    pub(crate) fn builds_on(self, file: &State) -> bool {
+        file.record_number >= self.record_number && file.durable_end >= self.end
+    }
+}
+
 /// The content of the file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct State {
+    /// `None` in the files of older builds.
+    pub(crate) kind: Option<LogKind>,
     /// The log was closed: everything is durable, and no file has reserved space.
     pub(crate) clean: bool,
-    /// The log start. A snapshot contains what is below.
+    /// The log start. In a KRaft log, a snapshot contains what is below.
     pub(crate) start: Offset,
+    /// In a store: the epoch of the record before the start; 0 if there is none.
+    pub(crate) start_epoch: Epoch,
     /// Everything below is on stable storage.
     pub(crate) durable_end: Offset,
     /// The batch that ends there; `None` in an empty log.
@@ -98,18 +121,21 @@ pub(crate) struct State {
     pub(crate) is_shortened: Option<bool>,
     /// Another process has removed or overwritten a part of the last segment. Its last batch may be there although earlier ones are not.
     pub(crate) is_segment_changed: bool,
-    /// In a log of own records: the last snapshot to which its program has given records. Its file may be lost.
-    pub(crate) own_snapshot: Option<SnapshotId>,
-    /// The number of the last [state of the program](crate::log_state::own_state); 0 if it has stored none.
-    pub(crate) own_state: u64,
+    /// In a store: its snapshot. The file may be lost.
+    pub(crate) snapshot: Option<SnapshotId>,
+    /// In a store: the number of its newest [state record](crate::log_state::state_record).
+    pub(crate) record_number: u64,
+    pub(crate) continues: Option<Continues>,
 }
 
 impl State {
     /// A state that says nothing about the log.
     pub(crate) fn blank() -> State {
         State {
+            kind: None,
             clean: false,
             start: Offset::ZERO,
+            start_epoch: Epoch::ZERO,
             durable_end: Offset::ZERO,
             last: None,
             committed: Offset::ZERO,
@@ -126,9 +152,26 @@ impl State {
             damaged: None,
             is_shortened: None,
             is_segment_changed: false,
-            own_snapshot: None,
-            own_state: 0,
+            snapshot: None,
+            record_number: 0,
+            continues: None,
         }
+    }
+
+    /// Keeps only the newest entries of each list, so that the file stays within the limit of its reader. Open
+    /// then reads the whole log, because it resumes only at a [`last`](State::last) batch.
+    pub(crate) fn shorten_lists(&mut self, entries_max: usize) {
+        fn keep_newest<T>(list: &mut Vec<T>, entries_max: usize) -> bool {
+            list.drain(..list.len().saturating_sub(entries_max)).count() > 0
+        }
+
+        let segments = keep_newest(&mut self.segments, entries_max);
+        let epochs = keep_newest(&mut self.epochs, entries_max);
+        let control = keep_newest(&mut self.control, entries_max);
+        if segments || epochs || control {
+            (self.last, self.continues) = (None, None);
+        }
+        self.next_epochs.take_if(|entries| entries.len() > entries_max);
     }
 
     /// The file's content.
@@ -173,11 +216,20 @@ impl State {
         if let Some(is_shortened) = self.is_shortened {
             let _ = writeln!(text, "shortened {is_shortened}");
         }
-        if let Some(id) = &self.own_snapshot {
-            let _ = writeln!(text, "own-snapshot {} {}", id.end_offset, id.epoch);
+        if let Some(kind) = self.kind {
+            let _ = writeln!(text, "kind {}", kind.name());
         }
-        if self.own_state > 0 {
-            let _ = writeln!(text, "own-state {}", self.own_state);
+        if self.start_epoch > Epoch::ZERO {
+            let _ = writeln!(text, "start-epoch {}", self.start_epoch);
+        }
+        if let Some(id) = &self.snapshot {
+            let _ = writeln!(text, "snapshot {} {}", id.end_offset, id.epoch);
+        }
+        if self.record_number > 0 {
+            let _ = writeln!(text, "own-state {}", self.record_number);
+        }
+        if let Some(Continues { record_number, end }) = self.continues {
+            let _ = writeln!(text, "continues {record_number} {end}");
         }
         if self.is_segment_changed {
             let _ = writeln!(text, "segment-changed true");
@@ -251,10 +303,16 @@ impl State {
             "marks" => self.marks = Marks::decode(words),
             "damaged" => self.damaged = Some(offset(word()?)?),
             "shortened" => self.is_shortened = Some(word()?.parse().ok()?),
-            "own-snapshot" => {
-                self.own_snapshot = Some(SnapshotId { end_offset: offset(word()?)?, epoch: epoch(word()?)? });
+            "kind" => self.kind = Some(LogKind::from_name(word()?)?),
+            "start-epoch" => self.start_epoch = epoch(word()?)?,
+            "snapshot" => {
+                self.snapshot = Some(SnapshotId { end_offset: offset(word()?)?, epoch: epoch(word()?)? });
             }
-            "own-state" => self.own_state = word()?.parse().ok()?,
+            "own-state" => self.record_number = word()?.parse().ok()?,
+            "continues" => {
+                self.continues =
+                    Some(Continues { record_number: word()?.parse().ok()?, end: offset(word()?)? });
+            }
             "segment-changed" => self.is_segment_changed = word()?.parse().ok()?,
             // A newer build that keeps the first line adds only lines that an older one may ignore.
             _ => {}
@@ -331,8 +389,11 @@ mod tests {
             damaged: Some(Offset(9)),
             is_shortened: Some(true),
             is_segment_changed: true,
-            own_snapshot: Some(SnapshotId::new(50, 1)),
-            own_state: 3,
+            kind: Some(LogKind::RaftStore),
+            start_epoch: Epoch(1),
+            snapshot: Some(SnapshotId::new(50, 1)),
+            record_number: 3,
+            continues: Some(Continues { record_number: 2, end: Offset(60) }),
         }
     }
 
@@ -360,6 +421,27 @@ mod tests {
         assert!(State::decode(&[0xff; 300]).is_err());
         assert!(State::decode(&[0; 4096]).is_err());
     }
+    #[test]
+    fn the_longest_lists_fit_the_limit_of_the_reader() {
+        let numbers = (0..2 * LIST_ENTRIES_MAX as i32).map(|n| (2_000_000_000 + n, (1 << 62) + i64::from(n)));
+        let epochs =
+            Vec::from_iter(numbers.clone().map(|(epoch, start_offset)| EpochEntry { epoch, start_offset }));
+        let mut state = State {
+            segments: numbers
+                .clone()
+                .map(|(_, base)| SegmentLen { base: Offset(base), bytes: 1 << 31 })
+                .collect(),
+            control: numbers.map(|(_, offset)| Offset(offset)).collect(),
+            next_epochs: Some(epochs[..LIST_ENTRIES_MAX].to_vec()),
+            epochs,
+            ..state()
+        };
+
+        state.shorten_lists(LIST_ENTRIES_MAX);
+        assert!(state.encode().len() < STATE_BYTES_MAX);
+        assert_eq!((state.committed, state.last), (Offset(66), None));
+    }
+
     fn with_crc(body: &str) -> String {
         format!("{body}crc {:08x}\n", crc32c(body.as_bytes()))
     }

@@ -4,6 +4,7 @@ use super::error::StartError;
 use super::findings::StartFindings;
 use crate::files::dir::{IdentityWriter, MetadataDir};
 use crate::files::steps::write_meta_properties;
+use crate::sync::Ordering;
 use crate::sync::on_lane::on_lane;
 use crate::values::error::fences;
 use crate::values::ids::NodeId;
@@ -16,7 +17,7 @@ impl MetadataDir {
     /// in a new file, and never changes.
     ///
     /// Call it at each start, before you open the log. If the file has these ids, nothing is written. On return, the file is durable;
-    /// after a crash, it is complete or as it was. [`open_alone`](crate::MetadataLog::open_alone) refuses a directory with an identity.
+    /// after a crash, it is complete or as it was. A [`Wal`](crate::Wal) refuses a directory with an identity.
     ///
     /// # Errors
     /// - [`StartError::Identity`] if the file has another id, and [`StartError::MetadataDirUnavailable`] if it is damaged.
@@ -68,7 +69,10 @@ async fn write(
     };
 
     match written {
-        Ok(()) => Ok(file.props.directory_id.expect("a plan gives each directory an id")),
+        Ok(()) => {
+            dir.inner().has_written_identity.store(true, Ordering::SeqCst);
+            Ok(file.props.directory_id.expect("a plan gives each directory an id"))
+        }
         Err(cause) if fences(&cause) => {
             *writer = IdentityWriter::SyncFailed(cause.clone());
             Err(StartError::SyncFailed { cause })

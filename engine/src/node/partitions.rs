@@ -1,6 +1,6 @@
 //! The directories of the partitions in a log directory, and what their names and small files say.
 
-use crate::recover::read::found_dir::small_file;
+use crate::recover::read::small_file::small_file;
 use kraftlog_codecs::epochs;
 use kraftlog_codecs::names::{self, Name, PartitionDir};
 use kraftlog_codecs::partition_metadata::PartitionMetadata;

@@ -4,7 +4,7 @@
 //! Directories that do not belong to Kafka are not opened. This file writes nothing.
 
 use super::ensemble::{DirState, Ensemble};
-use crate::log_state::own_state::OWN_STATE_FILE;
+use crate::log_state::state_record::STATE_RECORD_FILE;
 use crate::recover::read::found_dir::RESTORE_STAGE_DIR;
 use kraftlog_codecs::meta_properties::MetaVersion;
 use kraftlog_codecs::names::{self, Name, PartitionDir};
@@ -85,7 +85,7 @@ async fn survey_dir(disk: &dyn Disk, path: PathBuf) -> Result<DirSurvey, IoError
                 // An interrupted format leaves the zero checkpoint, so it does not count as data.
                 Name::Checkpoint { end_offset, epoch } if (end_offset, epoch) != (0, 0) => "a checkpoint",
                 Name::QuorumState => "a vote",
-                Name::Foreign if entry.name == OWN_STATE_FILE => "a vote",
+                Name::Foreign if entry.name == STATE_RECORD_FILE => "a vote",
                 _ => return None,
             };
             Some((dir.join(&entry.name), what))

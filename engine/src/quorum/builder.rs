@@ -101,9 +101,7 @@ impl MemberBuilder {
     /// Those of [`Member::start`].
     pub async fn start(self) -> Result<Member, EngineError> {
         let node = Node::start_with(self.config, self.options).await?;
-        // Its followers need the state of each record that it removes.
-        let log_options = LogConfig { has_own_records: false, ..self.log_options };
-        Member::open(node, log_options, self.no_op_interval).await
+        Member::open(node, self.log_options, self.no_op_interval).await
     }
 }
 

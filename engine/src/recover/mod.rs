@@ -4,6 +4,11 @@
 //!
 //! | found | what open does |
 //! | --- | --- |
+//! | another kind of log, by the table in `read/dir_kind.rs` | `WrongKind`, nothing is changed |
+//! | a store whose state record is missing, damaged in both copies, or older than `kraftlog.state` says | `StateRecordLost` |
+//! | a store with segments before its start, or a snapshot that its state record does not name | removed |
+//! | a store whose state record has the intent to restart the log | all segments are removed |
+//! | a store that 0.2.0 or an earlier release wrote | it gets a state record, and loses the files that only Kafka reads |
 //! | bad batch that lacks its end or a sector, nothing valid after it, not more data than one group | torn write: truncated, a copy kept in `kraftlog.cut/` |
 //! | bad batch that lacks a sector, valid batches after it, all within one group, not below the durable end | torn write: truncated |
 //! | bad batch that has all its bytes | `CorruptBatch`, nothing is changed |
@@ -22,7 +27,7 @@
 //! | complete segments before the recorded log start | an unfinished delete: they stay until the next cleaning |
 //! | any of these cases, and the node is an observer | truncated at the first bad batch; the node fetches the rest again |
 //! | `kraftlog.has-log`, but no segment and no snapshot of records | `LogVanished`, unless the node is an observer |
-//! | log start above zero without a snapshot that covers it | `MissingSnapshot` |
+//! | log start above zero without a snapshot that covers it, in a KRaft log | `MissingSnapshot` |
 //! | snapshot beyond the end, with our intent, or after Kafka has used the directory | the snapshot replaces the log, unless the node cannot have fetched it |
 //! | closed cleanly, all files as recorded | only the last batch is read |
 //! | not closed | everything after the last durable batch is read and synced; the last group is first written again with the same bytes |

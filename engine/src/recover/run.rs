@@ -1,8 +1,11 @@
 //! One recovery from its first step to its report.
 
 use crate::files::dir::MetadataDir;
+use crate::files::record_file::RecordFile;
 use crate::log_state::catalog::Catalog;
+use crate::log_state::state_record::DecodedFile;
 use crate::log_state::vote::OwnId;
+use crate::recover::apply::full_disk::{BLOCK_BYTES, needs_space};
 use crate::recover::apply::lost_end_hints;
 use crate::recover::apply::partition_dir::Apply;
 use crate::recover::apply::steps::Applied;
@@ -26,6 +29,7 @@ pub(crate) struct Recovery {
     pub(crate) scan_result: ScanResult,
     pub(crate) report: OpenReport,
     pub(crate) applied: Applied,
+    pub(crate) record_file: RecordFile,
     /// The id by which the log checks its elections.
     pub(crate) own_id: OwnId,
 }
@@ -45,7 +49,7 @@ pub(crate) fn recover<'a>(
     config: &'a LogConfig,
 ) -> BoxFuture<'a, Result<Recovery, OpenError>> {
     Box::pin(async move {
-        let Decision { mut found, mut scan_result, accepted, .. } = decide(disk, part_dir, config).await?;
+        let Decision { mut found, mut scan_result, accepted } = decide(disk, part_dir, config).await?;
         let Accepted { lost_end, own_id } = accepted;
         if config.role == Role::Voter {
             dir.inner().check_log_is_back(Some(scan_result.gathered.end))?;
@@ -55,12 +59,32 @@ pub(crate) fn recover<'a>(
         let span = Span::current();
         span.record("scanned", field::debug(report.scanned)).record("batches", report.batches);
 
+        let record_file = sync_state_record(disk, part_dir, &found).await?;
         lost_end_hints::correct(disk, part_dir, &mut found, &scan_result).await?;
-        let mut apply = Apply { disk, rt: &**dir.rt(), part_dir, found: &found, report: &mut report };
+        let mut apply =
+            Apply { disk, rt: &**dir.rt(), part_dir, kind: config.kind, found: &found, report: &mut report };
         let applied = apply.apply(&mut scan_result).await?;
         span.record("end", scan_result.gathered.end.0);
-        Ok(Recovery { found, scan_result, report, applied, own_id })
+        Ok(Recovery { found, scan_result, report, applied, record_file, own_id })
     })
+}
+
+/// Makes the state record of a store durable before any step relies on it: the process that wrote it may have been
+/// killed before the fsync.
+async fn sync_state_record(
+    disk: &dyn Disk,
+    part_dir: &Path,
+    found: &FoundDir,
+) -> Result<RecordFile, OpenError> {
+    let Some(DecodedFile::Version2(newest)) = &found.record else { return Ok(RecordFile::default()) };
+    let file = RecordFile::open(disk, part_dir, &newest.encoded).await?;
+
+    // `kraftlog.state` is written only after the record that it names is durable.
+    if found.is_state_file_outdated || !newest.has_both_copies {
+        file.rewrite(&newest.encoded).await.map_err(needs_space(2 * BLOCK_BYTES))?;
+        disk.sync_dir(part_dir).await?;
+    }
+    Ok(file)
 }
 
 /// The partition directory, which is created if it is missing. On return its name is durable, also if it existed: the
@@ -80,7 +104,8 @@ pub(crate) async fn part_dir(disk: &dyn Disk, dir: &Path) -> Result<PathBuf, IoE
 fn report(dir: &MetadataDir, part_dir: &Path, found: &FoundDir, scan_result: &ScanResult) -> OpenReport {
     let last = SnapshotId { end_offset: scan_result.gathered.end, epoch: scan_result.gathered.last_epoch };
     let newest = scan_result.plan.latest.map_or(last, |snapshot| snapshot.max(last));
-    let outdated_vote = outdated_vote(found.quorum.as_ref(), newest.epoch, newest.end_offset);
+    let outdated_vote =
+        outdated_vote(found.quorum.as_ref(), newest.epoch, newest.end_offset).filter(|_| !found.is_store());
 
     OpenReport {
         path: part_dir.to_path_buf(),
@@ -99,7 +124,9 @@ fn report(dir: &MetadataDir, part_dir: &Path, found: &FoundDir, scan_result: &Sc
         indexes_rebuilt: Vec::new(),
         epochs_rebuilt: None,
         state_fault: found.state_fault.clone(),
-        quorum_state_missing: found.quorum.is_none() && scan_result.gathered.end > Offset::ZERO,
+        quorum_state_missing: found.quorum.is_none()
+            && scan_result.gathered.end > Offset::ZERO
+            && !found.is_store(),
         outdated_vote,
         lost_end: None,
         vote_without_log: vote_without_log(found, scan_result),

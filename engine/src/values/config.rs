@@ -2,6 +2,7 @@
 
 use crate::values::hold::RetentionHold;
 use crate::values::ids::{NodeId, VoterSet};
+use crate::values::kind::LogKind;
 use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::batch::HEADER_BYTES;
 use std::num::NonZeroUsize;
@@ -116,8 +117,8 @@ pub struct LogConfig {
     pub uncommitted_records_max: u64,
     /// Check that this build can read the metadata records, at append and while open scans the log. A log of a newer build
     /// is then refused instead of being misread. New snapshots are checked, too: see
-    /// [`SnapshotWriter::append`](crate::snapshot::SnapshotWriter::append). [`for_own_records`](Self::for_own_records) switches it off.
-    /// The appends of a `Leadership` then share no batches.
+    /// [`SnapshotWriter::append`](crate::snapshot::SnapshotWriter::append). Switch it off for a KRaft node with record
+    /// types of its own. The appends of a `Leadership` then share no batches.
     pub check_records: bool,
     /// The maximum number of threads on which a loader reads a snapshot. Each has a read buffer of up to 9 MiB. `None`: one for each
     /// [processor](kraftlog_io::Rt::parallelism).
@@ -126,14 +127,10 @@ pub struct LogConfig {
     pub load_threads: Option<NonZeroUsize>,
     /// Delays the retention until another part of the program has copied the records.
     pub retention_hold: Option<RetentionHold>,
-    /// For a store whose thread waits for each [`append_entries`](crate::MetadataLog::append_entries): if the log has nothing else to do, that call
-    /// blocks, and writes the entries itself. That saves two wake-ups of threads. The call then has the rules of
-    /// [`append_records_and_wait`](crate::MetadataLog::append_records_and_wait), and panics in a task of a simulated machine.
-    pub write_entries_on_caller: bool,
-    /// Set by [`open_alone`](crate::MetadataLog::open_alone).
-    pub(crate) is_alone: bool,
-    /// Set by [`for_own_records`](Self::for_own_records) and by `open_alone`: no Kafka reads the snapshots, so they may be empty.
-    pub(crate) has_own_records: bool,
+    /// The kind of directory that these options open.
+    pub(crate) kind: LogKind,
+    /// The application has written the `meta.properties` of this directory itself, so that file does not show a KRaft node.
+    pub(crate) has_written_identity: bool,
 }
 
 impl Default for LogConfig {
@@ -162,9 +159,8 @@ impl Default for LogConfig {
             check_records: true,
             load_threads: None,
             retention_hold: None,
-            write_entries_on_caller: false,
-            is_alone: false,
-            has_own_records: false,
+            kind: LogKind::Kraft,
+            has_written_identity: false,
         }
     }
 }
@@ -176,18 +172,17 @@ pub const SEGMENT_BYTES_MAX: u64 = i32::MAX as u64;
 pub(crate) const ANSWER_BYTES_MAX: usize = 8 << 20;
 
 impl LogConfig {
-    /// The options for a log whose records are not Kafka's: that of [`open_alone`](crate::MetadataLog::open_alone), or the
-    /// [store of a Raft library](crate::MetadataLog#the-store-of-a-raft-library).
-    ///
-    /// A record can have any bytes, or none. If you set `check_records` again, the log treats its records as Kafka's. There is no retention, so only your calls remove records.
-    /// A segment has 8 MiB, because space becomes free only in whole segments. For a larger batch, raise
-    /// [`segment_bytes_max`](Self::segment_bytes_max) together with [`batch_bytes_max`](Self::batch_bytes_max).
-    pub fn for_own_records() -> LogConfig {
+    /// The defaults of a store. It has none of Kafka's policies: no retention, and no limits but those of the format.
+    pub(crate) fn for_store(kind: LogKind) -> LogConfig {
         LogConfig {
-            has_own_records: true,
+            kind,
             check_records: false,
             retention_bytes: None,
             retention_ms: None,
+            clean_every_ms: 0,
+            batch_bytes_max: SEGMENT_BYTES_MAX as usize,
+            batch_records_max: i32::MAX,
+            // A purge returns space only in whole segments.
             segment_bytes_max: 8 << 20,
             // On a disk that is almost full, only a snapshot can make room.
             disk_free_bytes_min: 0,
@@ -195,9 +190,15 @@ impl LogConfig {
         }
     }
 
-    /// True if a Raft of the program decides where the log begins.
-    pub(crate) fn is_raft_store(&self) -> bool {
-        self.has_own_records && !self.is_alone
+    /// True if a store is opened like an observer's log, which gives up whatever is damaged.
+    pub(crate) fn is_salvage(&self) -> bool {
+        self.kind.is_store() && self.role == Role::Observer
+    }
+
+    /// The largest batch of a leader. In a store, one that exceeds a segment gets a segment of its own.
+    #[inline]
+    pub(crate) fn leader_segment_bytes_max(&self) -> u64 {
+        if self.kind.is_store() { SEGMENT_BYTES_MAX } else { self.segment_bytes_max }
     }
 
     /// Checks all options against their limits.

@@ -28,6 +28,8 @@ pub enum ErrorKind {
     LeadershipEnded,
     /// `Leadership::write` has appended its records, but cannot learn whether they will be committed. Read before you write them again.
     OutcomeUnknown,
+    /// A `Wal` or a `RaftStore` has purged the record. Continue at the start of the log, or from a snapshot.
+    Purged,
 }
 
 /// The log is fenced: a sync failed, its outcome is unknown, or another process has changed or removed its files. The first cause is

@@ -15,6 +15,12 @@ pub struct Offset(pub i64);
 impl Offset {
     /// The first offset of all.
     pub const ZERO: Offset = Offset(0);
+
+    /// As a store presents it: the offset of a record, or the index of an entry. A store has no negative ones.
+    #[inline]
+    pub(crate) fn position(self) -> u64 {
+        self.0.unsigned_abs()
+    }
 }
 
 impl Add<i64> for Offset {
@@ -56,6 +62,12 @@ pub struct Epoch(pub i32);
 impl Epoch {
     /// The epoch before the first leader.
     pub const ZERO: Epoch = Epoch(0);
+
+    /// As a Raft store presents it. A store has no negative ones.
+    #[inline]
+    pub(crate) fn term(self) -> u64 {
+        self.0.unsigned_abs().into()
+    }
 }
 
 impl fmt::Display for Epoch {

@@ -9,6 +9,7 @@ pub(crate) mod engine_error;
 pub(crate) mod error;
 pub(crate) mod hold;
 pub(crate) mod ids;
+pub(crate) mod kind;
 pub(crate) mod outcome;
 pub(crate) mod position;
 #[cfg(feature = "serde")]

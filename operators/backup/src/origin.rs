@@ -11,7 +11,7 @@ use kraftlog_core::Offset;
 use kraftlog_core::codecs::batch::BatchHeader;
 use kraftlog_core::codecs::names::{METADATA_PARTITION_DIR, QUORUM_STATE};
 use kraftlog_core::codecs::uuid::Uuid;
-use kraftlog_core::internal::OWN_STATE_FILE;
+use kraftlog_core::internal::STATE_RECORD_FILE;
 use kraftlog_core::io::rt::block_on;
 use kraftlog_core::io::{Disk, IoErrorKind};
 use kraftlog_tools::offline::{
@@ -114,8 +114,8 @@ impl Origin {
         }
         // With an empty file, an open refuses the copy, too. Without one, it would begin with no vote.
         if has_found(Kind::OwnStateLost) {
-            excerpt.files.retain(|(path, _)| !path.ends_with(OWN_STATE_FILE));
-            let path = Path::new(METADATA_PARTITION_DIR).join(OWN_STATE_FILE);
+            excerpt.files.retain(|(path, _)| !path.ends_with(STATE_RECORD_FILE));
+            let path = Path::new(METADATA_PARTITION_DIR).join(STATE_RECORD_FILE);
             excerpt.files.push((path, ExcerptFile::Bytes(Vec::new())));
         }
         if !self.findings.is_empty() {

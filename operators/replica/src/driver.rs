@@ -52,7 +52,7 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
         };
         let Some((mut copy, mut images)) = self.open else { return ended };
         // The close records what is committed, and the next run reports changes from there on.
-        if copy.log.flush().await.is_ok() {
+        if copy.log.wait_for_queue().await.is_ok() {
             select(pin!(images.report_rest(&mut self.notify)), self.directory.rt.sleep(LAST_REPORT_WAIT))
                 .await;
         }

@@ -47,6 +47,6 @@ impl LogLane {
             self.write_epochs().await?;
         }
         self.update_marker().await?;
-        self.write_state(true).await
+        self.write_clean_state().await
     }
 }

@@ -11,7 +11,7 @@
 //! | choice | way | when | faster for |
 //! | --- | --- | --- | --- |
 //! | who commits | the lane's thread | by default | |
-//! | | the caller | it blocks, as with `write_entries_on_caller`, and the lane sleeps | one thread |
+//! | | the caller | it blocks, as in `append_blocking`, and the lane sleeps | one thread |
 //! | | a task, and its helper or ring | with a `LocalExecutor` | 64 tasks, in CPU time |
 //! | wait before (`gather.rs`) | none | waits have not paid | |
 //! | | yield until the clients are back | they came back lately | 1 or 8 tasks |
@@ -27,7 +27,7 @@
 //! A small group in prepared space needs only one call, a write with `RWF_DSYNC`. Followers need not wait for
 //! it: until it is durable, they read the group from the tail cache, and never from the file.
 //!
-//! About one group in 100 needs a sync of its first bytes before that, for Kafka's sake (`files/batch_start.rs`). A log that is alone
+//! About one group in 100 needs a sync of its first bytes before that, for Kafka's sake (`files/batch_start.rs`). A store
 //! leaves it out.
 //!
 //! `io/src/system/route.rs` says which calls use a ring.
@@ -54,8 +54,10 @@ use crate::lane::shared::order::Order;
 use crate::lane::shared::quorum_events::VoterSource;
 use crate::lane::shared::state::LogLane;
 use crate::log_state::checked::BatchSummary;
+use crate::log_state::log::LogState;
 use crate::metrics::Metrics;
 use crate::values::ids::{Epoch, Offset};
+use crate::values::kind::LogKind;
 use crate::values::outcome::append::AppendError;
 use bytes::Bytes;
 use futures_util::future::{FutureExt, join};
@@ -233,11 +235,15 @@ impl LogLane {
         self.state_file.announced.includes(appends(&self.pending).take(group.ops), group.bytes as u64)
     }
 
-    /// Replaces `kraftlog.state` by one with which the next open can judge this group.
+    /// Stores what the next open needs to judge this group: in `kraftlog.state`, or in the state record of a store.
     async fn announce(&mut self, group: Group) -> Result<(), IoError> {
         let announced = &mut self.state_file.announced;
         *announced = announced.with(appends(&self.pending).take(group.ops), group.bytes as u64);
-        self.write_state_or_free().await
+        if self.shared.config.kind.is_store() {
+            self.update_record(|_, _| {}).await
+        } else {
+            self.with_space(async |lane| lane.write_state(false).await).await
+        }
     }
 
     /// True if one call writes and syncs the group. Readers then get it from the tail cache meanwhile.
@@ -263,7 +269,7 @@ impl LogLane {
 
         let file = &self.active.file;
         if let Some(start) = start_to_sync_first(group.position, &bufs[0])
-            && !self.shared.config.is_alone
+            && !self.shared.config.kind.is_store()
         {
             file.append_and_sync(group.position, &[start], None).await?;
         }
@@ -364,6 +370,9 @@ impl LogLane {
                 }
             }
             order.continue_at(end, newest_epoch(last_epoch, rest.iter()));
+            if self.shared.config.kind == LogKind::RaftStore {
+                self.shared.log_state.change_quietly(LogState::forget_queued_commits);
+            }
             order.data_end = failed.first().map_or(end, |first| first.data_end_before);
             self.note_failure(order, &failed, error.clone())
         });

@@ -3,7 +3,7 @@
 use crate::lane::log_lane::commit::newest_epoch;
 use crate::lane::shared::ops::BeginEpochOp;
 use crate::lane::shared::order::Leading;
-use crate::lane::shared::state::{LogLane, Spare};
+use crate::lane::shared::state::LogLane;
 use crate::values::ids::Epoch;
 use crate::values::outcome::election_error::ElectionError;
 use crate::values::target::target;
@@ -65,16 +65,9 @@ impl LogLane {
             epochs
         });
         let text = epochs_file::format(epochs.entries());
-        match self.replace_or_free(names::LEADER_EPOCH_CHECKPOINT, text.as_bytes()).await {
-            Ok(()) => self.epochs_on_disk = epochs.last(),
-            // Nobody else learns of this epoch, so the file can wait until the first append completes the spare file.
-            Err(cause) if self.shared.config.is_alone && self.is_full(&cause) => {
-                if self.spare == Spare::Complete {
-                    self.spare = Spare::Short;
-                }
-            }
-            Err(cause) => return Err(self.not_begun(cause)),
-        }
+        let replaced = self.replace_or_free(names::LEADER_EPOCH_CHECKPOINT, text.as_bytes()).await;
+        replaced.map_err(|cause| self.not_begun(cause))?;
+        self.epochs_on_disk = epochs.last();
         self.shared.log_state.change_quietly(|log_state| log_state.begin_epoch(op.epoch));
         self.vote.begun(op.epoch);
         tracing::info!(target: target!(), node = self.shared.node(), epoch = %op.epoch, "epoch begun as leader");

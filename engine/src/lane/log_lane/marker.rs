@@ -6,7 +6,7 @@
 use crate::files::steps::FILE_MODE;
 use crate::lane::shared::state::LogLane;
 use crate::recover::decide::membership::{Membership, voter_ids};
-use crate::recover::decide::vanished_log::{LOG_MARKER, is_marked, marker_text};
+use crate::recover::read::marker::{LOG_MARKER, missing_marker};
 use crate::values::config::Role;
 use crate::values::error::{fences, reason};
 use crate::values::target::target;
@@ -36,8 +36,8 @@ impl LogLane {
     /// `None` if the log does not know its voters, or its node.
     fn needs_marker(&self) -> Option<bool> {
         let config = &self.shared.config;
-        if config.has_own_records || config.role == Role::Observer {
-            return Some(config.role == Role::Voter);
+        if config.kind.is_store() || config.role == Role::Observer {
+            return Some(config.kind.is_store());
         }
 
         let voters = self.shared.log_state.with(|log_state| {
@@ -51,9 +51,9 @@ impl LogLane {
         let (disk, dir) = (&*self.disk, &self.shared.dir);
         let path = dir.join(LOG_MARKER);
 
-        if is_needed && !is_marked(disk, dir).await? {
+        if is_needed && let Some(text) = missing_marker(disk, dir, self.shared.config.kind).await? {
             self.fence_if_other_dir().await?;
-            atomic::replace(disk, &path, marker_text(disk, dir).await?.as_bytes(), FILE_MODE).await?;
+            atomic::replace(disk, &path, text.as_bytes(), FILE_MODE).await?;
         }
         if !is_needed && disk.stat(&path).await?.is_some() {
             self.fence_if_other_dir().await?;

@@ -4,12 +4,11 @@
 //! writes `kraftlog.state` and `leader-epoch-checkpoint`. The [cleaning lane](crate::lane::cleaning_lane) decides what is old,
 //! checks the snapshot before this, and removes the files afterwards.
 
-use crate::lane::shared::ops::Lend;
 use crate::lane::shared::state::LogLane;
 use crate::log_state::removal::{Removed, move_start};
 use crate::values::ids::SnapshotId;
 use crate::values::outcome::log_error::LogError;
-use kraftlog_io::{IoError, IoErrorKind};
+use kraftlog_io::IoError;
 
 impl LogLane {
     /// Moves the log start to the end of a snapshot. Returns what can be removed from the disk.
@@ -23,10 +22,6 @@ impl LogLane {
         }
         if let Err(cause) = self.fence_if_segment_changed().await {
             return Err(self.shared.fenced_or(LogError::NotCleaned(cause)));
-        }
-        self.roll_for_space(id).await;
-        if let Some(fenced) = self.shared.fenced() {
-            return Err(LogError::Fenced(fenced.clone()));
         }
 
         let snapshots = &self.shared.snapshots;
@@ -43,29 +38,12 @@ impl LogLane {
         self.shared.fenced().map_or(Ok(removed), |fenced| Err(LogError::Fenced(fenced.clone())))
     }
 
-    /// A log of own records gives up its last segment, too, if all its records go and the disk is nearly full.
-    async fn roll_for_space(&mut self, id: SnapshotId) {
-        let (end, bytes) = self.shared.log_state.with(|state| (state.ends().end, state.active().bytes));
-        if !self.shared.config.has_own_records || id.end_offset != end {
-            return;
-        }
-
-        if self.disk.free_bytes(&self.shared.part_dir).await.is_ok_and(|free| free < bytes) {
-            self.begin_loan(Lend::IfDiskIsFull).await;
-            // After a failure, the log continues in the old segment.
-            let _ = self.roll().await;
-            self.end_loan().await;
-        }
-    }
-
     /// Replaces the small files. On a full disk, frees space first. If there is still none, the removal that follows
     /// frees some, and the files are written later: without them, open finds the same log start or an earlier one.
     async fn record_start(&mut self) {
         // Until it is replaced.
         self.epochs_on_disk = None;
-        if self.write_start().await.is_err_and(|cause| cause.kind() == IoErrorKind::NoSpace) {
-            let _ = self.with_all_space(async |lane| lane.write_start().await).await;
-        }
+        let _ = self.with_space(async |lane| lane.write_start().await).await;
     }
 
     async fn write_start(&mut self) -> Result<(), IoError> {

@@ -123,7 +123,7 @@ impl LogLane {
             return;
         }
 
-        let state = self.state(false, |_, state| state.is_segment_changed = true);
+        let state = self.state_text(|_, state| state.is_segment_changed = true);
         let path = part_dir.join(STATE_FILE);
         if let Err(cause) = atomic::replace(disk, &path, state.as_bytes(), FILE_MODE).await {
             tracing::error!(target: target!(), %cause, reason = reason(&cause), "the next open may not notice that records are lost");

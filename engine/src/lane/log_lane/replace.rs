@@ -127,8 +127,8 @@ impl LogLane {
     async fn store(&mut self, snapshot: &VerifiedSnapshot) -> Result<(), SnapshotError> {
         let Some((part, _)) = &snapshot.received else { return Ok(()) };
         let published = publish(&*self.disk, &self.shared.part_dir, part).await;
-        published.map_err(|cause| self.failed_to_install(cause))?;
-        self.shared.snapshots.note_new(snapshot.id, snapshot.bytes);
+        published.map_err(|cause| self.step_failed::<SnapshotError>(cause))?;
+        self.shared.snapshots.verified(snapshot.id);
         self.shared.log_state.change(|log_state| {
             log_state.add_snapshot(snapshot.id, snapshot.bytes);
             // A leader has only snapshots of committed records.
@@ -142,16 +142,16 @@ impl LogLane {
     async fn replace_log(&mut self, snapshot: &VerifiedSnapshot) -> Result<(), SnapshotError> {
         let (id, was) = (snapshot.id, self.shared.log_state.view());
         let spare = self.active.spare_handles(&*self.disk).await;
-        let spare = spare.map_err(|cause| self.failed_to_install(cause))?;
+        let spare = spare.map_err(|cause| self.step_failed::<SnapshotError>(cause))?;
         // From now on, no record becomes committed that the snapshot does not contain.
         let end = id.end_offset.min(was.end);
         let prepared = self.shared.log_state.change_quietly(|log_state| log_state.prepare_truncation(end));
         prepared.map_err(|committed| SnapshotError::Committed { id, committed })?;
         if let Err(cause) = self.publish_with_intent(snapshot).await {
             self.shared.log_state.change_quietly(|log_state| log_state.keep_end());
-            return Err(self.failed_to_install(cause));
+            return Err(self.step_failed::<SnapshotError>(cause));
         }
-        self.shared.snapshots.note_new(id, snapshot.bytes);
+        self.shared.snapshots.verified(id);
         let removed =
             self.shared.log_state.change(|log_state| replace(log_state, id, &snapshot.head, snapshot.bytes));
         self.shared.report_voters(VoterSource::Snapshot);
@@ -185,7 +185,7 @@ impl LogLane {
 
     /// Replaces `kraftlog.state` by one with the intent.
     async fn write_intent(&mut self, id: SnapshotId) -> Result<(), IoError> {
-        let state = self.state(false, |_, state| state.intent = Some(id));
+        let state = self.state_text(|_, state| state.intent = Some(id));
         self.replace_or_free(STATE_FILE, state.as_bytes()).await?;
         // The next append replaces the file first, whatever happens now: an intent that stays could hide lost records.
         self.state_file.announced.withdraw();
@@ -198,7 +198,7 @@ impl LogLane {
         for old in old {
             remove_segment(disk, part_dir, *old).await?;
         }
-        self.active = ActiveSegment::create(disk, part_dir, base).await?;
+        self.active = ActiveSegment::create(disk, part_dir, base, self.shared.config.kind).await?;
         disk.sync_dir(part_dir).await
     }
 
@@ -218,15 +218,6 @@ impl LogLane {
         if let Err(cause) = removed.await {
             tracing::warn!(target: target!(), %cause, reason = reason(&cause), "an old snapshot is removed by the next open");
             self.fence_if_unknown(&cause);
-        }
-    }
-
-    /// The error for a step that failed. A failed sync fences the log.
-    fn failed_to_install(&self, cause: IoError) -> SnapshotError {
-        self.fence_if_unknown(&cause);
-        match self.shared.fenced() {
-            Some(fenced) => fenced.clone().into(),
-            None => cause.into(),
         }
     }
 }

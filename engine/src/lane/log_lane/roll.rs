@@ -10,7 +10,7 @@ use crate::lane::shared::state::LogLane;
 use crate::log_state::segment::{INDEX_ENTRIES_MAX, Segment, TIME_ENTRIES_MAX};
 use crate::metrics::Metrics;
 use crate::values::config::LogConfig;
-use crate::values::error::fences;
+use crate::values::error::{Fenced, fences};
 use crate::values::target::target;
 use kraftlog_io::{IoError, Rt};
 
@@ -61,12 +61,13 @@ impl LogLane {
         });
         tracing::Span::current().record("base", base.0).record("bytes", written);
         self.write_index_entries().await?;
+        self.sync_shortened_index().await?;
         self.trim_and_check(written).await?;
         self.fence_if_other_dir().await?;
 
         let shared = &self.shared;
         let (disk, part_dir) = (&*self.disk, &shared.part_dir);
-        let next = match ActiveSegment::create(disk, part_dir, base).await {
+        let next = match ActiveSegment::create(disk, part_dir, base, shared.config.kind).await {
             Ok(next) => next,
             Err(cause) => {
                 self.fence_if_unknown(&cause);
@@ -91,6 +92,12 @@ impl LogLane {
     pub(crate) async fn trim_and_check(&mut self, written: u64) -> Result<(), IoError> {
         self.active.trim_and_sync(written).await.inspect_err(|cause| self.fence_if_unknown(cause))?;
         self.fence_if_segment_changed().await
+    }
+
+    /// The error for a step that has failed. A failed sync fences the log.
+    pub(crate) fn step_failed<E: From<Fenced> + From<IoError>>(&self, cause: IoError) -> E {
+        self.fence_if_unknown(&cause);
+        self.shared.fenced_or(cause.into())
     }
 
     /// Fences the log if `cause` leaves open what is on stable storage.

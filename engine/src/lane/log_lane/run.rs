@@ -133,7 +133,11 @@ impl LogLane {
                 op.answer.send(written);
             }
             Some(LogOp::MarkNewVoter { mark, answer }) => answer.send(self.mark_new_voter(mark).await),
-            Some(LogOp::StoreOwnState { state, answer }) => answer.send(self.store_own_state(state).await),
+            Some(LogOp::SaveHardState { state, answer }) => answer.send(self.save_hard_state(state).await),
+            Some(LogOp::Purge { to, answer }) => answer.send(self.purge(to).await),
+            Some(LogOp::ReplaceSnapshot { prepared, answer }) => {
+                answer.send(self.replace_snapshot(&prepared).await)
+            }
             Some(LogOp::Truncate(op)) => {
                 let truncated = self.serve_truncate(op.to, op.asked).await;
                 op.answer.send(truncated);
@@ -143,12 +147,11 @@ impl LogLane {
                 let moved = self.move_start(op.id).await;
                 op.answer.send(moved);
             }
-            Some(LogOp::LendSpare { when, answer }) => {
-                self.begin_loan(when).await;
+            Some(LogOp::LendSpare { answer }) => {
+                self.begin_loan().await;
                 answer.send(());
             }
             Some(LogOp::EndLoan) => self.end_loan().await,
-            Some(LogOp::RefillSpare) => self.refill_spare().await,
             Some(LogOp::RecordDamage { offset, answer }) => {
                 self.record_damage(offset).await;
                 answer.send(());
@@ -162,9 +165,10 @@ impl LogLane {
             Some(LogOp::Flush { answer }) => {
                 answer.send(self.shared.fenced().map_or(Ok(()), |fenced| Err(fenced.clone())));
             }
-            Some(LogOp::Close { answer }) => {
+            Some(LogOp::Close { known, answer }) => {
                 let closed = self.close().await;
-                answer.send(closed);
+                answer
+                    .send(closed.and_then(|report| self.shared.check_no_lost_append(known).map(|()| report)));
                 return true;
             }
             Some(LogOp::Append(_)) | None => {}

@@ -4,9 +4,9 @@
 //! close. `lane/shared/state_file.rs` has its other times.
 
 use crate::files::steps::FILE_MODE;
-use crate::lane::shared::state::LogLane;
+use crate::lane::shared::state::{Checkpoint, LogLane};
 use crate::log_state::log::LogState;
-use crate::log_state::state::{STATE_FILE, State};
+use crate::log_state::state::{Continues, LIST_ENTRIES_MAX, STATE_FILE, State};
 use crate::metrics::Metrics;
 use crate::recover::apply::cut_copies::empty_cut_dir;
 use crate::sync::Ordering;
@@ -57,19 +57,32 @@ impl LogLane {
     /// Replaces `kraftlog.state` between two groups.
     pub(crate) async fn renew_state(&mut self) {
         // The log may have been idle, so another process may use the directory by now.
-        if self.fence_if_segment_changed().await.is_err() || self.write_state_or_free().await.is_err() {
+        if self.fence_if_segment_changed().await.is_err() || self.write_state_or_record(false).await.is_err()
+        {
             self.state_file.try_later(self.shared.rt.monotonic());
         }
     }
 
-    /// On a full disk, appends go on in the reserve of the active segment. The state file needs that space more.
-    pub(crate) async fn write_state_or_free(&mut self) -> Result<(), IoError> {
-        match self.write_state(false).await {
-            Err(cause) if self.is_full(&cause) => {
-                self.free_space().await?;
-                self.write_state(false).await
-            }
-            written => written,
+    /// On a full disk, the appends of a KRaft log go on in the reserve of the active segment, and the state file needs that space
+    /// more. A store puts its commit index into its state record instead, and the file waits.
+    async fn write_state_or_record(&mut self, clean: bool) -> Result<(), IoError> {
+        if !self.shared.config.kind.is_store() {
+            return self.with_space(async |lane| lane.write_state(clean).await).await;
+        }
+
+        let written = self.write_state(clean).await;
+        if written.is_err() && self.shared.fenced().is_none() {
+            self.update_record(|_, _| {}).await?;
+        }
+        written
+    }
+
+    /// The last step of a close.
+    pub(crate) async fn write_clean_state(&mut self) -> Result<(), IoError> {
+        if self.shared.config.kind.is_store() {
+            self.write_state_or_record(true).await
+        } else {
+            self.write_state(true).await
         }
     }
 
@@ -83,7 +96,8 @@ impl LogLane {
 
     /// True if `leader-epoch-checkpoint` lacks an epoch, or may have one too many.
     pub(crate) fn epochs_are_missing(&self, log_state: &LogState) -> bool {
-        log_state.epochs().last() != self.epochs_on_disk || self.has_removed_epochs
+        !self.shared.config.kind.is_store()
+            && (log_state.epochs().last() != self.epochs_on_disk || self.has_removed_epochs)
     }
 
     /// Replaces `leader-epoch-checkpoint` with the epochs of the log.
@@ -99,10 +113,29 @@ impl LogLane {
     pub(crate) async fn write_state(&mut self, clean: bool) -> Result<(), IoError> {
         // The state describes the index files too.
         self.write_index_entries().await?;
+        self.sync_shortened_index().await?;
+        if self.record.is_uncertain {
+            self.update_record(|_, _| {}).await?;
+        }
+
         let begun = self.shared.rt.monotonic();
         self.shared.is_commit_recorded.store(true, Ordering::SeqCst);
-        self.replace(STATE_FILE, self.state(clean, |_, _| {}).as_bytes()).await?;
+        self.replace(STATE_FILE, self.state_text(|_, state| state.clean = clean).as_bytes()).await?;
         self.state_file.replaced(self.shared.rt.monotonic().saturating_sub(begun));
+
+        let (end, last) =
+            self.shared.log_state.with(|log_state| (log_state.ends().durable_end, log_state.last_batch()));
+        self.record.checkpoint =
+            Some(Checkpoint { continues: Continues { record_number: self.record.number, end }, last });
+        Ok(())
+    }
+
+    /// To be called before open could trust the whole index of the active segment.
+    pub(crate) async fn sync_shortened_index(&mut self) -> Result<(), IoError> {
+        if self.record.is_index_unsynced {
+            self.active.sync_index().await.inspect_err(|cause| self.fence_if_unknown(cause))?;
+            self.record.is_index_unsynced = false;
+        }
         Ok(())
     }
 
@@ -114,28 +147,33 @@ impl LogLane {
     }
 
     /// The content of `kraftlog.state`, with a change.
-    pub(crate) fn state(&self, clean: bool, change: impl FnOnce(&LogState, &mut State)) -> String {
-        let checked_level =
-            if self.shared.config.check_records { MetadataVersion::LATEST_TESTING.0 } else { 0 };
-        let (own_snapshot, own_state) = (self.shared.own_snapshot(), self.shared.own_state_number());
+    pub(crate) fn state_text(&self, change: impl FnOnce(&LogState, &mut State)) -> String {
+        let mut state = self.state_from(Offset::ZERO, change);
+        state.shorten_lists(LIST_ENTRIES_MAX);
+        state.encode()
+    }
+
+    /// The state of the log, with a change. Its lists of segments and epochs leave out those that end before `lists_from`.
+    pub(crate) fn state_from(&self, lists_from: Offset, change: impl FnOnce(&LogState, &mut State)) -> State {
+        let config = &self.shared.config;
         self.shared.log_state.with(|log_state| {
-            let mut state = State { own_snapshot, own_state, ..log_state.state(clean, checked_level) };
+            let mut state = State {
+                kind: Some(config.kind),
+                checked_level: if config.check_records { MetadataVersion::LATEST_TESTING.0 } else { 0 },
+                damaged: self.damaged,
+                is_shortened: Some(self.has_removed_epochs),
+                record_number: self.record.number,
+                ..log_state.state(lists_from)
+            };
             self.state_file.announced.write_to(&mut state);
-            (state.damaged, state.is_shortened) = (self.damaged, Some(self.has_removed_epochs));
             change(log_state, &mut state);
-            state.encode()
+            state
         })
     }
 
-    /// As [`replace`](LogLane::replace), for a file without which an operation cannot go on: on a full disk, frees space and tries
-    /// again. Not for the middle of a change of the active segment.
+    /// As [`replace`](LogLane::replace), [with space](LogLane::with_space).
     pub(crate) async fn replace_or_free(&mut self, name: &str, content: &[u8]) -> Result<(), IoError> {
-        match self.replace(name, content).await {
-            Err(cause) if self.is_full(&cause) => {
-                self.with_all_space(async |lane| lane.replace(name, content).await).await
-            }
-            replaced => replaced,
-        }
+        self.with_space(async |lane| lane.replace(name, content).await).await
     }
 
     /// True if an operation failed because the disk is full, and the log can still be used.

@@ -1,16 +1,14 @@
-//! The spare file of a log of own records: the space with which it can free records on a full disk.
+//! What the lane does on a full disk, and the spare file of a store: the space for the snapshot that lets it purge.
 //!
-//! Records take no new space unless the spare file is complete. So the program cannot fill the disk beyond the point from which it can
-//! drain its log. A snapshot, a removal, a vote, or a truncation that finds no space borrows the spare file. The space comes back with the removal, which replaces
-//! files by others of about the same size, also if no segment is removed.
+//! Records take no new space unless the spare file is complete. So the application cannot fill the disk beyond the point from which it can
+//! drain its log. A snapshot, or a state record that finds no space, borrows the spare file. The space comes back with the next purge.
 
 use crate::files::spare::{SPARE_BYTES, SPARE_FILE, fill_spare, release_spare};
-use crate::lane::shared::ops::Lend;
 use crate::lane::shared::state::{LogLane, Spare};
 use kraftlog_io::{IoError, Op};
 
 impl LogLane {
-    /// To be called before a group that may need new space. It writes what a full disk has delayed.
+    /// To be called before a group that may need new space.
     pub(crate) async fn keep_spare(&mut self) -> Result<(), IoError> {
         match self.spare {
             Spare::NotKept | Spare::Complete => Ok(()),
@@ -22,11 +20,15 @@ impl LogLane {
         }
     }
 
-    pub(crate) async fn begin_loan(&mut self, when: Lend) {
+    pub(crate) async fn has_less_free_space_than(&self, bytes: u64) -> bool {
+        self.disk.free_bytes(&self.shared.part_dir).await.is_ok_and(|free| free < bytes)
+    }
+
+    /// Frees the spare file if the disk is nearly full. One [`end_loan`](LogLane::end_loan) must follow.
+    pub(crate) async fn begin_loan(&mut self) {
         self.loans += 1;
 
-        let is_needed = when == Lend::Always
-            || self.disk.free_bytes(&self.shared.part_dir).await.is_ok_and(|free| free < SPARE_BYTES);
+        let is_needed = self.has_less_free_space_than(SPARE_BYTES).await;
         if is_needed && self.shared.fenced().is_none() {
             // The borrower meets the same error.
             let _ = self.lend_spare().await;
@@ -62,41 +64,36 @@ impl LogLane {
         }
     }
 
-    /// Frees space for a step that has found the disk full: also that of the spare file, if the log keeps one and has not lent it.
-    pub(crate) async fn with_all_space(
+    /// Runs a step without which an operation cannot go on. If the disk is full, frees space and repeats it: also the space of the
+    /// spare file, if the log keeps one and has not lent it. Not for the middle of a change of the active segment.
+    pub(crate) async fn with_space(
         &mut self,
-        step: impl AsyncFnOnce(&mut LogLane) -> Result<(), IoError>,
+        step: impl AsyncFnOnce(&mut LogLane) -> Result<(), IoError> + Copy,
     ) -> Result<(), IoError> {
+        match step(self).await {
+            Err(cause) if self.is_full(&cause) => {}
+            done => return done,
+        }
+
         let borrows = matches!(self.spare, Spare::Short | Spare::Complete);
         let freed = if borrows { self.lend_spare().await } else { self.free_space().await };
         let done = if freed.is_ok() { step(self).await } else { freed };
 
         if borrows {
-            // The operation may not be over, so the other small files must wait.
-            let _ = self.fill_spare().await;
+            self.take_spare_back().await;
         }
         done
     }
 
-    /// Takes the space back. The next append still checks it.
-    async fn fill_spare(&mut self) -> Result<(), IoError> {
+    async fn complete_spare(&mut self) -> Result<(), IoError> {
         self.spare = Spare::Short;
         if let Some(fenced) = self.shared.fenced() {
             return Err(fenced.cause.clone());
         }
 
         self.fence_if_other_dir().await?;
-        let filled = fill_spare(&*self.disk, &self.shared.part_dir).await;
-        filled.inspect_err(|cause| self.fence_if_unknown(cause))
-    }
-
-    async fn complete_spare(&mut self) -> Result<(), IoError> {
-        self.fill_spare().await?;
-
-        // An epoch may have begun without space for this file.
-        if self.shared.log_state.with(|state| self.epochs_are_missing(state)) {
-            self.write_epochs().await?;
-        }
+        let filled = fill_spare(&*self.disk, &*self.shared.rt, &self.shared.part_dir).await;
+        filled.inspect_err(|cause| self.fence_if_unknown(cause))?;
         self.spare = Spare::Complete;
         Ok(())
     }

@@ -2,6 +2,7 @@
 
 use crate::files::active_segment::ActiveSegment;
 use crate::files::dir::{LogLease, MetadataDir};
+use crate::files::record_file::RecordFile;
 use crate::files::spare::release_spare;
 use crate::lane::commit_delay::CommitDelay;
 use crate::lane::pace::FastestCommit;
@@ -10,16 +11,21 @@ use crate::lane::shared::cleaning::Cleaning;
 use crate::lane::shared::failure::ReceivedFailures;
 use crate::lane::shared::order::Order;
 use crate::lane::shared::snapshots::Snapshots;
-use crate::lane::shared::state::{LogLane, Shared, Spare};
+use crate::lane::shared::state::{LogLane, RecordWriter, Shared, Spare};
 use crate::lane::shared::state_file::StateFile;
 use crate::log_state::epochs::EpochCache;
 use crate::log_state::log::{LogState, Recovered};
 use crate::log_state::state::STATE_FILE;
+use crate::log_state::state_record::DecodedFile;
 use crate::log_state::vote::{OwnId, RecordedVote};
 use crate::metrics::Metrics;
+use crate::recover::apply::full_disk::{BLOCK_BYTES, needs_space};
 use crate::recover::apply::partition_dir::Apply;
+use crate::recover::decide::scan_result::ScanResult;
+use crate::recover::decide::store_start::epoch_before;
 use crate::recover::decide::vanished_log::check_not_vanished;
 use crate::recover::decide::voters::control_history;
+use crate::recover::read::directory::read_dir;
 use crate::recover::read::found_dir::FoundDir;
 use crate::recover::run::{Recovery, offered, part_dir, recover};
 use crate::sync::ending::Ending;
@@ -40,7 +46,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use tracing::{Span, instrument};
 
-/// A crash can leave a segment without its index files. On a full disk, a log of own records gets their space from its spare file.
+/// A crash can leave a segment without its index. On a full disk, a store gets the space for such files from its spare file.
 pub(crate) async fn start_with_spare(
     disk: &Arc<dyn Disk>,
     dir: &MetadataDir,
@@ -48,11 +54,9 @@ pub(crate) async fn start_with_spare(
     config: LogConfig,
 ) -> Result<(OpenReport, LogLane), OpenError> {
     match start(disk, dir, lease, config.clone()).await {
-        Err(OpenError::NoSpace { .. }) if config.has_own_records => {
+        Err(OpenError::NoSpace { .. }) if config.kind.is_store() => {
             release_spare(&**disk, &dir.path().join(names::METADATA_PARTITION_DIR)).await?;
-            let (report, mut lane) = start(disk, dir, lease, config).await?;
-            lane.refill_spare().await;
-            Ok((report, lane))
+            start(disk, dir, lease, config).await
         }
         started => started,
     }
@@ -69,25 +73,24 @@ async fn start(
     if !dir.inner().lock_is_intact() {
         return Err(OpenError::LockLost { path: dir.path().to_path_buf() });
     }
-    if config.role == Role::Voter
-        && disk.stat(&dir.path().join(names::METADATA_PARTITION_DIR)).await?.is_none()
-    {
+    let part_path = dir.path().join(names::METADATA_PARTITION_DIR);
+    if disk.stat(&part_path).await?.is_none() {
         // Recovery would create the folder before it refuses.
-        check_not_vanished(&**disk, dir.path(), &config).await?;
-        dir.inner().check_log_is_back(None)?;
+        read_dir(&**disk, &part_path, Vec::new(), &config).await?;
+        if config.role == Role::Voter {
+            check_not_vanished(&**disk, dir.path(), &config).await?;
+            dir.inner().check_log_is_back(None)?;
+        }
     }
 
     let part_dir = part_dir(&**disk, dir.path()).await?;
     disk.keep_dir(&part_dir).await?;
-    let Recovery { found, scan_result, mut report, applied, own_id } =
+    let Recovery { found, scan_result, mut report, applied, record_file, own_id } =
         recover(&**disk, dir, &part_dir, &config).await?;
     config.node_id = own_id.known();
-    if config.has_own_records && found.quorum.is_none() {
-        // Such a log has no vote of Kafka's form that it could miss.
-        (report.quorum_state_missing, report.outdated_vote) = (false, None);
-    }
     let recovered = Recovered {
         start: scan_result.plan.start,
+        start_epoch: config.kind.is_store().then(|| start_epoch(&found, &scan_result)),
         end: scan_result.gathered.end,
         committed: found.state.as_ref().map_or(Offset::ZERO, |state| state.committed),
         segments: applied.segments,
@@ -98,15 +101,10 @@ async fn start(
         snapshots: offered(&found.catalog, &scan_result),
     };
     let shared = shared(dir, lease, config, part_dir, recovered);
-    shared.own_state.lock().clone_from(&found.own_state);
-    if shared.config.has_own_records {
-        // Kafka's log forgets the high watermark, and its Raft depends on that.
-        shared.log_state.change(|state| state.raise_high_watermark(state.committed()));
-    }
-    if let Some(id) = found.state.as_ref().and_then(|state| state.own_snapshot) {
-        shared.snapshots.note_records(id);
-    }
     let mut lane = lane(disk, &shared, applied.active, &found, own_id);
+    if shared.config.kind.is_store() {
+        lane.start_store(&found, &scan_result, record_file).await?;
+    }
     if report.waits_for_space(names::LEADER_EPOCH_CHECKPOINT) {
         lane.epochs_on_disk = None;
     } else if report.epochs_rebuilt.is_none()
@@ -126,10 +124,15 @@ async fn start(
         disk: &**disk,
         rt: &**dir.rt(),
         part_dir: &shared.part_dir,
+        kind: shared.config.kind,
         found: &found,
         report: &mut report,
     };
     apply.clean_up(&scan_result.plan, &bases).await?;
+    lane.refill_spare().await;
+    if let Some(fenced) = shared.fenced() {
+        return Err(fenced.cause.clone().into());
+    }
     let ends = shared.log_state.view();
     (report.start, report.end, report.segments) = (ends.start, ends.end, bases.len());
     Span::current().record("start", ends.start.0).record("end", ends.end.0);
@@ -142,6 +145,46 @@ async fn start(
     // This comes last, because nothing would end that lane after a failure or a panic here.
     shared.spawn_busy_lane("kraftlog-read", read_lane::run)?;
     Ok((report, lane))
+}
+
+fn start_epoch(found: &FoundDir, scan_result: &ScanResult) -> Epoch {
+    let ScanResult { plan, inspected, gathered, .. } = scan_result;
+    epoch_before(plan.start, found.store_state(), inspected, &gathered.epochs)
+}
+
+impl LogLane {
+    /// Takes over the state record of a store, or writes the first one. For a store of an earlier release, that write is the
+    /// commit point of the migration.
+    async fn start_store(
+        &mut self,
+        found: &FoundDir,
+        scan_result: &ScanResult,
+        file: RecordFile,
+    ) -> Result<(), OpenError> {
+        let is_salvage = self.shared.config.is_salvage();
+        let recorded = found.store_state().and_then(|state| state.snapshot).filter(|_| !is_salvage);
+        self.shared.log_state.change(|log| {
+            log.store_snapshot = scan_result.plan.latest.or(recorded);
+            // Only Kafka's log forgets the high watermark.
+            log.raise_high_watermark(log.committed());
+        });
+        *self.shared.hard_state.lock() =
+            found.record.as_ref().and_then(|record| record.hard_state().cloned());
+
+        let named = found.state.as_ref().map_or(0, |state| state.record_number);
+        let number = found.record.as_ref().map_or(named, DecodedFile::number);
+        self.record = RecordWriter {
+            file,
+            number,
+            is_index_unsynced: found.is_state_file_outdated,
+            ..RecordWriter::default()
+        };
+
+        if found.store_state().is_none() || is_salvage {
+            self.update_record(|_, _| {}).await.map_err(needs_space(4 * BLOCK_BYTES))?;
+        }
+        Ok(())
+    }
 }
 
 /// What all lanes and handles share.
@@ -174,7 +217,7 @@ fn shared(
         fence,
         ending: Arc::new(Ending::new()),
         conflict: OnceLock::new(),
-        own_state: Mutex::new(None),
+        hard_state: Mutex::new(None),
         is_commit_recorded: AtomicBool::new(true),
         running: Arc::default(),
         lease: Arc::downgrade(lease),
@@ -202,7 +245,8 @@ fn lane(
         epochs_on_disk: shared.log_state.with(|log_state| log_state.epochs().last()),
         has_removed_epochs: false,
         state_file: StateFile::default(),
-        spare: if shared.config.has_own_records { Spare::Short } else { Spare::NotKept },
+        record: RecordWriter::default(),
+        spare: if shared.config.kind.is_store() { Spare::Short } else { Spare::NotKept },
         loans: 0,
         producer_snapshots: found.producer_snapshots.clone(),
         damaged: None,

@@ -5,6 +5,9 @@
 //! `kraftlog.state` again, because the first one allows a torn write as large as what was removed. A crash leaves a prefix of
 //! the old log, and the leader finds the divergence again.
 //!
+//! A store takes two syncs, and one more for each segment that it removes: its state record, and the segment. The next append
+//! announces itself in the record, and the index is synced later.
+//!
 //! From the call until the answer, no append is accepted, and appends that wait fail.
 
 use crate::files::active_segment::ActiveSegment;
@@ -18,7 +21,7 @@ use crate::lane::shared::order::Order;
 use crate::lane::shared::quorum_events::VoterSource;
 use crate::lane::shared::state::LogLane;
 use crate::log_state::log::{LogState, NewEnd};
-use crate::log_state::state::STATE_FILE;
+use crate::log_state::state::{STATE_FILE, State};
 use crate::recover::read::index_files::IndexFiles;
 use crate::values::error::reason;
 use crate::values::ids::Offset;
@@ -31,10 +34,10 @@ use kraftlog_io::{IoError, OpenHow};
 use std::sync::Arc;
 
 impl LogLane {
-    /// Appends that were queued before a truncation are not written, unless they have own records: a Raft library needs each
+    /// Appends that were queued before a truncation are not written, except in a store: a Raft library needs each
     /// entry below the truncation, and does not append it again.
     pub(crate) fn fail_appends_before_truncation(&mut self) {
-        if self.shared.config.has_own_records {
+        if self.shared.config.kind.is_store() {
             return;
         }
         let Some(truncation) = self.pending.iter().rposition(LogOp::removes_records) else { return };
@@ -83,6 +86,7 @@ impl LogLane {
         let pending = &self.pending;
         self.shared.log_queue.with(|order, waiting| {
             change(order);
+            self.shared.log_state.change_quietly(LogState::forget_queued_commits);
             order.continue_at(end, newest_epoch(last_epoch, pending.iter().chain(waiting.iter())));
         });
     }
@@ -119,8 +123,10 @@ impl LogLane {
             return Ok(end);
         }
         self.fence_if_segment_changed().await.map_err(|cause| self.not_truncated(cause))?;
-        // The times of the records that stay are read from the file.
-        self.write_index_entries().await.map_err(|cause| self.not_truncated(cause))?;
+        if !self.shared.config.kind.is_store() {
+            // The times of the records that stay are read from the file.
+            self.write_index_entries().await.map_err(|cause| self.not_truncated(cause))?;
+        }
         let to = self.find_end(wanted).await.map_err(|cause| match cause {
             LogError::Io(cause) => LogError::NotTruncated(cause),
             damaged => LogError::Damaged(Box::new(damaged)),
@@ -132,12 +138,11 @@ impl LogLane {
         prepared.map_err(|committed| LogError::Committed { given: to.offset, committed })?;
         self.has_removed_epochs = true;
         self.state_file.announced.withdraw();
-        let state = self.state(false, |log_state, state| log_state.truncate_state(state, to));
-        if let Err(cause) = self.replace_or_free(STATE_FILE, state.as_bytes()).await {
+        if let Err(cause) = self.record_truncation(to).await {
             self.shared.log_state.change_quietly(|log_state| log_state.keep_end());
             return Err(self.not_truncated(cause));
         }
-        let removed = self.shared.log_state.change(|log_state| log_state.truncate(to));
+        let removed = self.cut_log(|log_state| log_state.truncate(to));
         self.shared.report_voters(VoterSource::Truncation);
         self.shared.close_removed_files();
         drop(spare);
@@ -148,6 +153,35 @@ impl LogLane {
             }
             Err(cause) => Err(LogError::Fenced(self.shared.fence(cause))),
         }
+    }
+
+    /// Lowers the recorded durable end.
+    async fn record_truncation(&mut self, to: NewEnd) -> Result<(), IoError> {
+        let change = |log_state: &LogState, state: &mut State| log_state.truncate_state(state, to);
+        if !self.shared.config.kind.is_store() {
+            return self.replace_or_free(STATE_FILE, self.state_text(change).as_bytes()).await;
+        }
+
+        if let Some(checkpoint) =
+            self.record.checkpoint.as_mut().filter(|checkpoint| checkpoint.continues.end > to.offset)
+        {
+            (checkpoint.continues.end, checkpoint.last) = (to.offset, to.last);
+        }
+        self.update_record(change).await
+    }
+
+    /// Removes the end of the log in memory, while no append is queued. A reader that includes queued appends sees
+    /// the new end at the same moment.
+    pub(crate) fn cut_log<T>(&self, cut: impl FnOnce(&mut LogState) -> T) -> T {
+        let result = self.shared.log_queue.with(|order, _| {
+            self.shared.log_state.change_quietly(|log_state| {
+                let result = cut(log_state);
+                order.next = log_state.ends().end;
+                result
+            })
+        });
+        self.shared.log_state.wake_all();
+        result
     }
 
     /// The error for a step that has changed nothing, unless it fenced the log.
@@ -207,6 +241,17 @@ impl LogLane {
         }
         let segment = self.shared.log_state.with(|log_state| log_state.active().clone());
         let file = disk.open(&part_dir.join(names::segment_name(segment.base.0)), OpenHow::Write).await?;
+        let kind = self.shared.config.kind;
+        if kind.is_store() {
+            file.set_len(to.segment_bytes).await?;
+            file.sync_all().await?;
+
+            self.active = ActiveSegment::open(disk, part_dir, &segment, 0, 0, kind).await?;
+            self.record.is_index_unsynced |= self.active.shorten_index(segment.index_len()).await?;
+            self.has_removed_epochs = false;
+            return Ok(());
+        }
+
         shorten_segment(&*file, to.segment_bytes).await?;
         file.sync_all().await?;
         // The index files are written again from memory. Times come from the old file, if it can be read.
@@ -217,7 +262,7 @@ impl LogLane {
             .unwrap_or_default();
         let relative_end = to.offset - segment.base;
         let kept = times.partition_point(|entry| i64::from(entry.relative_offset) < relative_end);
-        self.active = ActiveSegment::open(disk, part_dir, &segment, 0, 0).await?;
+        self.active = ActiveSegment::open(disk, part_dir, &segment, 0, 0, kind).await?;
         self.active.clear_indexes().await?;
         self.shared.log_state.change_quietly(|log_state| {
             log_state.active_segment_mut().indexer.take_over(&times[..kept]);

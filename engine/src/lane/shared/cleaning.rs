@@ -1,5 +1,6 @@
 //! The queue of the cleaning lane, and the count of its failures.
 
+use crate::log_state::removal::Removed;
 use crate::sync::Mutex;
 use crate::sync::oneshot::Sender;
 use crate::sync::queue::Queue;
@@ -12,10 +13,12 @@ use kraftlog_io::IoError;
 /// From this number of failures in a row on, a failure is an error and not a warning.
 const FAILURES_MAX: u32 = 5;
 
-/// Removes what is before a snapshot, or what the retention does not keep.
-pub(crate) struct CleanOp {
-    pub(crate) before: Option<SnapshotId>,
-    pub(crate) answer: Sender<Result<Offset, LogError>>,
+/// What the cleaning lane does.
+pub(crate) enum CleanOp {
+    /// Removes what is before a snapshot, or what the retention does not keep.
+    Clean { before: Option<SnapshotId>, answer: Sender<Result<Offset, LogError>> },
+    /// Deletes files that the state record of a store no longer names.
+    Delete(Removed),
 }
 
 /// What all handles share with the cleaning lane.

@@ -4,7 +4,8 @@
 //! may need those that are missing: a partition needs its topic, and an End record its Begin record. Nobody could replay such a log.
 //!
 //! So the failures of a log are numbered, and each call notes at its begin which of them a caller has received. It is refused if there
-//! is a newer one when it gets its place in the queue. A ticket or such a refusal delivers a failure.
+//! is a newer one when it gets its place in the queue. A ticket, such a refusal, a flush, or a close
+//! delivers a failure.
 //!
 //! That tells only one task. Another one may still name the end of its own failed append in `append_records_after`, when other records end
 //! at the same offset. So that offset is refused until the ticket of the failed append has returned its error.
@@ -91,6 +92,16 @@ impl Failure {
         &self.error
     }
 
+    /// The error, if appends were lost, and a call that knows these failures has not heard of it. The caller must get it.
+    pub(crate) fn take_if_lost(&self, known: KnownFailures) -> Option<Arc<AppendError>> {
+        // Whoever truncates the log knows what becomes of the queued appends.
+        if self.number <= known.0 || matches!(*self.error, AppendError::Truncated) {
+            return None;
+        }
+        self.deliver();
+        Some(Arc::clone(&self.error))
+    }
+
     /// The error, if appends of this epoch have failed.
     pub(crate) fn error_in(&self, epoch: Epoch) -> Option<Arc<AppendError>> {
         (self.epoch == epoch).then(|| Arc::clone(&self.error))
@@ -106,7 +117,8 @@ impl Failure {
         Err(AppendError::EarlierFailed(Arc::clone(&self.error)))
     }
 
-    fn deliver(&self) {
+    /// A caller gets the error.
+    pub(crate) fn deliver(&self) {
         self.received.newest.fetch_max(self.number, Ordering::AcqRel);
     }
 }

@@ -2,10 +2,12 @@
 
 use crate::files::snapshot::publish::Prepared;
 use crate::lane::shared::appends::AppendOp;
+use crate::lane::shared::failure::KnownFailures;
 use crate::lane::shared::order::{Hold, Leading};
 use crate::log_state::removal::Removed;
 use crate::log_state::vote::{NewVoterMark, VoteChange};
 use crate::sync::oneshot::Sender;
+use crate::values::engine_error::EngineError;
 use crate::values::error::Fenced;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::outcome::close::CloseReport;
@@ -31,21 +33,28 @@ pub(crate) enum LogOp {
         mark: NewVoterMark,
         answer: Sender<Result<(), ElectionError>>,
     },
-    StoreOwnState {
+    SaveHardState {
         state: Bytes,
-        answer: Sender<Result<(), ElectionError>>,
+        answer: Sender<Result<(), EngineError>>,
+    },
+    /// Moves the start of a store, and answers with the new one.
+    Purge {
+        to: PurgeTo,
+        answer: Sender<Result<Offset, EngineError>>,
+    },
+    /// Publishes the snapshot of a store. Answers false if there is a newer one.
+    ReplaceSnapshot {
+        prepared: Prepared,
+        answer: Sender<Result<bool, SnapshotError>>,
     },
     Truncate(TruncateOp),
     InstallSnapshot(InstallOp),
     MoveStart(MoveStartOp),
-    /// Frees the [spare](crate::lane::shared::state::Spare) for a snapshot. One `EndLoan` follows each of these.
+    /// Frees the [spare](crate::lane::shared::state::Spare) for a snapshot, if the disk is nearly full. One `EndLoan` follows each of these.
     LendSpare {
-        when: Lend,
         answer: Sender<()>,
     },
     EndLoan,
-    /// Takes the space that the spare file lacks, unless it is lent.
-    RefillSpare,
     /// Tells the next open that a read of this offset has found damage.
     RecordDamage {
         offset: Offset,
@@ -61,6 +70,7 @@ pub(crate) enum LogOp {
     NoteCommit,
     /// Closes the log. Nothing is queued after it.
     Close {
+        known: KnownFailures,
         answer: Sender<Result<CloseReport, LogError>>,
     },
 }
@@ -76,6 +86,24 @@ pub(crate) struct BeginEpochOp {
     /// [`Order::turn`] after the call.
     pub(crate) turn: u64,
     pub(crate) answer: Sender<Result<(), ElectionError>>,
+}
+
+/// Where a store is to start.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum PurgeTo {
+    /// At an offset of its log.
+    Offset(Offset),
+    /// After an entry, which its log may lack.
+    Entry(SnapshotId),
+}
+
+impl PurgeTo {
+    pub(crate) fn start(self) -> Offset {
+        match self {
+            PurgeTo::Offset(offset) => offset,
+            PurgeTo::Entry(id) => id.end_offset,
+        }
+    }
 }
 
 /// Truncates the log.
@@ -161,13 +189,4 @@ pub(crate) struct VerifiedSnapshot {
     pub(crate) head: SnapshotHead,
     /// Its file, if it has no name yet, and the epoch of the leader that sent it, if the caller has named one.
     pub(crate) received: Option<(Prepared, Option<Epoch>)>,
-}
-
-/// When a loan frees the spare file.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Lend {
-    /// A step has found no space.
-    Always,
-    /// If less space is free than the spare file has.
-    IfDiskIsFull,
 }

@@ -7,6 +7,7 @@ use crate::log_state::vote::Forgotten;
 use crate::values::election::Election;
 use crate::values::ids::{Epoch, NodeId, Offset};
 use crate::values::outcome::append::{AppendError, Appended};
+use kraftlog_codecs::epochs::EpochEntry;
 use kraftlog_codecs::quorum::QuorumState;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -22,6 +23,8 @@ pub(crate) struct Order {
     pub(crate) failure: Option<Arc<Failure>>,
     /// Newest epoch, after all that is queued.
     pub(crate) last_epoch: Epoch,
+    /// In a Raft store: where each newer epoch begins in what is queued. Older entries may remain.
+    pub(crate) queued_epochs: Vec<EpochEntry>,
     /// The epoch that this log leads.
     pub(crate) leading: Option<Leading>,
     /// The content of `quorum-state`.
@@ -48,6 +51,7 @@ impl Order {
             data_end: end,
             failure: None,
             last_epoch,
+            queued_epochs: Vec::new(),
             leading: None,
             recorded: None,
             recording: VecDeque::new(),
@@ -76,6 +80,7 @@ impl Order {
     /// No append is queued any more, and the log ends at `end`.
     pub(crate) fn continue_at(&mut self, end: Offset, last_epoch: Epoch) {
         (self.next, self.data_end, self.last_epoch) = (end, end, last_epoch);
+        self.queued_epochs.clear();
         if let Some(leading) = &mut self.leading {
             // The epoch may have begun after appends that have failed now.
             leading.start = leading.start.min(end);
@@ -90,6 +95,11 @@ impl Order {
             return Err(AppendError::WrongEpoch { given: epoch, led });
         }
         self.failure.as_ref().map_or(Ok(()), |failure| failure.refuse_if_unknown(epoch, known))
+    }
+
+    /// The cause, if an append was lost, and a call that knows these failures has not heard of it. The caller must get it.
+    pub(crate) fn take_lost_append(&self, known: KnownFailures) -> Option<Arc<AppendError>> {
+        self.failure.as_ref()?.take_if_lost(known)
     }
 
     /// Whether the log reaches `end`, and has only control batches after it.

@@ -58,8 +58,6 @@ pub(crate) fn check_received(
     let has_node_id = shared.config.node_id.is_some();
     shared.log_queue.with(|order, _| match order.leading {
         Some(leading) => Err(SnapshotError::IsLeader { epoch: leading.epoch }),
-        // It is between two of its epochs.
-        None if shared.config.is_alone => Err(SnapshotError::IsLeader { epoch: order.last_epoch }),
         None => match epoch.filter(|epoch| !order.follows(*epoch, has_node_id)) {
             Some(epoch) => {
                 Err(SnapshotError::NotFollowing { epoch, recorded: order.epoch_in_refusal(epoch) })

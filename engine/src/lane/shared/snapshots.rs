@@ -39,16 +39,11 @@ pub(crate) struct Snapshots {
     losses: Mutex<BTreeMap<SnapshotId, u64>>,
     /// What readers have found in the snapshots that are not listed because of it.
     damage: Mutex<BTreeMap<SnapshotId, SnapshotError>>,
-    /// The newest snapshot with more than [`EMPTY_SNAPSHOT_BYTES`], also if it was lost or never finished: the records before it must then stay, too.
-    newest_with_records: Mutex<Option<SnapshotId>>,
-    /// Calls of `free_before` and `start_at` take turns, so each other snapshot writer is one of the program.
-    pub(crate) freeing: futures_util::lock::Mutex<()>,
+    /// In a store: the end offsets of the snapshots that are being written.
+    unfinished: Mutex<Vec<Offset>>,
     /// The offset after the last committed record that a follower has needed, and that could not be read.
     unreadable_end: Mutex<Offset>,
 }
-
-/// The length of a snapshot without records and voters: its header batch and its footer batch.
-pub const EMPTY_SNAPSHOT_BYTES: u64 = 83 + 75;
 
 /// The identity of a snapshot's file. A lost snapshot can be written or fetched again, and is another file then.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -66,13 +61,9 @@ struct FetchedAt {
 
 impl Snapshots {
     pub(crate) fn new(log_state: Arc<Observed<LogState>>, now: Duration) -> Snapshots {
-        let newest_with_records = log_state
-            .with(|log_state| log_state.snapshots().known().rfind(|(_, len)| *len > EMPTY_SNAPSHOT_BYTES));
-
         Snapshots {
             log_state,
-            newest_with_records: Mutex::new(newest_with_records.map(|(id, _)| id)),
-            freeing: futures_util::lock::Mutex::new(()),
+            unfinished: Mutex::new(Vec::new()),
             bulk_queue: Queue::new(()),
             serve_queue: Queue::new(()),
             bulk_started: Mutex::new(false),
@@ -217,29 +208,31 @@ impl Snapshots {
 
     /// Adds a snapshot that is durable under its name. The complete file was verified before.
     pub(crate) fn published(&self, id: SnapshotId, len: u64) {
-        self.note_new(id, len);
+        self.verified(id);
         self.log_state.change(|log_state| log_state.add_snapshot(id, len));
     }
 
-    /// To be called before the log lists a snapshot whose complete file was verified.
-    pub(crate) fn note_new(&self, id: SnapshotId, len: u64) {
-        self.verified(id);
-        if len > EMPTY_SNAPSHOT_BYTES {
-            *self.newest_with_records.lock() = Some(id);
-        }
+    /// In a store: a verified file has got this name, and all other snapshots are gone. To be called under the lock of
+    /// the log's state, so that a reader of an earlier file with this name cannot blame the new one.
+    pub(crate) fn note_only(&self, id: SnapshotId) {
+        let mut losses = self.losses.lock();
+        *losses = BTreeMap::from([(id, losses.get(&id).map_or(1, |count| count + 1))]);
+        *self.verified.lock() = BTreeSet::from([id]);
+        self.damage.lock().clear();
     }
 
-    /// A snapshot that is not published has records. Returns true if that is the first sign of a state.
-    pub(crate) fn note_records(&self, id: SnapshotId) -> bool {
-        let mut newest = self.newest_with_records.lock();
-        let is_first = newest.is_none();
-        newest.get_or_insert(id);
-        is_first
+    pub(crate) fn add_unfinished(&self, end: Offset) {
+        self.unfinished.lock().push(end);
     }
 
-    /// Only for a log of own records, whose snapshots have no voters.
-    pub(crate) fn newest_with_records(&self) -> Option<SnapshotId> {
-        *self.newest_with_records.lock()
+    pub(crate) fn remove_unfinished(&self, end: Offset) {
+        let mut ends = self.unfinished.lock();
+        let at = ends.iter().position(|other| *other == end).expect("it was added");
+        ends.swap_remove(at);
+    }
+
+    pub(crate) fn lowest_unfinished(&self) -> Option<Offset> {
+        self.unfinished.lock().iter().copied().min()
     }
 
     /// Removes a snapshot whose file is damaged or missing, unless it has a new file.

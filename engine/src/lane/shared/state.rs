@@ -9,16 +9,17 @@
 use crate::files::active_segment::ActiveSegment;
 use crate::files::dir::{LogLease, SharedClusterId};
 use crate::files::open_files::OpenFiles;
+use crate::files::record_file::RecordFile;
 use crate::lane::commit_delay::{CommitDelay, Expected};
 use crate::lane::pace::FastestCommit;
 use crate::lane::shared::cleaning::Cleaning;
-use crate::lane::shared::failure::ReceivedFailures;
+use crate::lane::shared::failure::{KnownFailures, ReceivedFailures};
 use crate::lane::shared::ops::{LogOp, ReadOp};
 use crate::lane::shared::order::Order;
 use crate::lane::shared::snapshots::Snapshots;
 use crate::lane::shared::state_file::StateFile;
 use crate::log_state::log::{LogState, SegmentId};
-use crate::log_state::own_state::OwnState;
+use crate::log_state::state::{Continues, LastBatch};
 use crate::log_state::vote::RecordedVote;
 use crate::metrics::Metrics;
 use crate::sync::ending::Ending;
@@ -32,7 +33,9 @@ use crate::sync::{AtomicBool, Mutex, OnceLock};
 use crate::values::config::LogConfig;
 use crate::values::conflict::ReplayConflict;
 use crate::values::error::{Fenced, QueueClosed};
-use crate::values::ids::{Epoch, NodeId, Offset, SnapshotId};
+use crate::values::ids::{Epoch, NodeId, Offset};
+use crate::values::outcome::log_error::LogError;
+use bytes::Bytes;
 use kraftlog_io::{Disk, IoError, Rt};
 use std::any::Any;
 use std::collections::VecDeque;
@@ -65,9 +68,9 @@ pub(crate) struct Shared {
     pub(crate) ending: Arc<Ending>,
     /// A record that the program could not apply.
     pub(crate) conflict: OnceLock<ReplayConflict>,
-    /// The durable content of the [file of the program](crate::log_state::own_state).
-    pub(crate) own_state: Mutex<Option<OwnState>>,
-    /// The high watermark was not raised since the last `kraftlog.state`. Only a log of own records clears this.
+    /// The durable hard state of a store.
+    pub(crate) hard_state: Mutex<Option<Bytes>>,
+    /// The high watermark was not raised since the last `kraftlog.state`. Only a Raft store clears this.
     pub(crate) is_commit_recorded: AtomicBool,
     pub(crate) running: Arc<Running>,
     /// The lanes hold the lease. When the last one ends, the directory is free, also if handles are left.
@@ -96,22 +99,6 @@ impl Shared {
         }
     }
 
-    /// In a log of own records: the snapshot with the state of the program.
-    pub(crate) fn own_snapshot(&self) -> Option<SnapshotId> {
-        self.snapshots.newest_with_records().filter(|_| self.config.has_own_records)
-    }
-
-    /// That snapshot, if the empty snapshot `id` comes after it.
-    /// The log must not start at `id` then.
-    pub(crate) fn state_before(&self, id: SnapshotId) -> Option<SnapshotId> {
-        self.own_snapshot().filter(|state| state.end_offset < id.end_offset)
-    }
-
-    /// 0 if the program has stored no state.
-    pub(crate) fn own_state_number(&self) -> u64 {
-        self.own_state.lock().as_ref().map_or(0, |state| state.number)
-    }
-
     /// For the field `node` of an event.
     pub(crate) fn node(&self) -> Option<i32> {
         self.config.node_id.map(|id| id.0)
@@ -131,6 +118,12 @@ impl Shared {
     /// Refuses a call after the close, if no queue does that. The directory may belong to another log by now.
     pub(crate) fn check_open(&self) -> Result<(), QueueClosed> {
         self.ending.get().map_or(Ok(()), |closed| Err(closed.clone()))
+    }
+
+    /// Fails if an append was lost, and a call that knows these failures has not heard of it.
+    pub(crate) fn check_no_lost_append(&self, known: KnownFailures) -> Result<(), LogError> {
+        let lost = self.log_queue.with(|order, _| order.take_lost_append(known));
+        lost.map_or(Ok(()), |cause| Err(LogError::AppendLost(cause)))
     }
 
     /// Waits for the answer of a lane, or for the reason why there is none.
@@ -173,6 +166,7 @@ pub(crate) struct LogLane {
     /// That file may have epochs of records that were removed from the end of the log. `kraftlog.state` tells that to the next open.
     pub(crate) has_removed_epochs: bool,
     pub(crate) state_file: StateFile,
+    pub(crate) record: RecordWriter,
     pub(crate) spare: Spare,
     /// The loans of the spare file that have begun, and have not ended.
     pub(crate) loans: usize,
@@ -193,10 +187,32 @@ pub(crate) struct LogLane {
     pub(crate) pause_for: Option<PauseFor>,
 }
 
+/// What the lane of a store knows about its [state record](crate::log_state::state_record).
+#[derive(Default)]
+pub(crate) struct RecordWriter {
+    pub(crate) file: RecordFile,
+    /// The number of the newest durable record.
+    pub(crate) number: u64,
+    /// `None` unless this lane has written `kraftlog.state` for the current log.
+    pub(crate) checkpoint: Option<Checkpoint>,
+    /// The last write has failed, but its record may reach the disk.
+    pub(crate) is_uncertain: bool,
+    /// A crash can bring back entries of the active index that a truncation has removed. That is harmless until the
+    /// next `kraftlog.state`, because open trusts only the entries before the checkpoint.
+    pub(crate) is_index_unsynced: bool,
+}
+
+/// The end of the part of the log that `kraftlog.state` still describes.
+#[derive(Clone, Copy)]
+pub(crate) struct Checkpoint {
+    pub(crate) continues: Continues,
+    pub(crate) last: Option<LastBatch>,
+}
+
 /// The space that the log keeps for a full disk; see `lane/log_lane/spare.rs`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Spare {
-    /// The records are Kafka's.
+    /// A KRaft log has none.
     NotKept,
     /// The file may be missing, or too short.
     Short,

@@ -8,7 +8,6 @@
 use crate::files::snapshot::complete::SnapshotSummary;
 use crate::files::snapshot::encode::{Head, SnapshotEncoder};
 use crate::files::steps::now_ms;
-use crate::lane::shared::ops::{Lend, LogOp};
 use crate::lane::shared::snapshot_ops::{BulkOp, WriterId};
 use crate::log::handle::MetadataLog;
 use crate::log::loan::Loan;
@@ -52,7 +51,7 @@ pub struct SnapshotWriter {
     failed: Option<SnapshotError>,
     /// A call of `write_all` has begun, and has not added all its bytes.
     is_interrupted: bool,
-    /// A log of own records frees no records before the snapshot of its program is written.
+    /// On a full disk, a store needs this snapshot before it can purge.
     _loan: Option<Loan>,
 }
 
@@ -65,11 +64,7 @@ impl SnapshotWriter {
         content: Option<Content>,
     ) -> Result<SnapshotWriter, SnapshotError> {
         let shared = log.shared();
-        let loan = if shared.config.has_own_records {
-            Some(Loan::begin(&log, Lend::IfDiskIsFull).await)
-        } else {
-            None
-        };
+        let loan = if shared.config.kind.is_store() { Some(Loan::begin(&log).await) } else { None };
 
         let writer = shared.snapshots.next_writer();
         let mut header = Vec::new();
@@ -117,7 +112,6 @@ impl SnapshotWriter {
     /// If the future is dropped before it resolves, none of the records was added.
     pub async fn append<R: AsRef<[u8]>>(&mut self, records: &[R]) -> Result<(), SnapshotError> {
         self.check_usable()?;
-        self.note_records(records.len()).await;
         let Some(mut content) = self.content else { return self.encode(records).await };
         match content.add(records)? {
             Some(kept) => self.encode(&kept).await?,
@@ -136,13 +130,11 @@ impl SnapshotWriter {
     /// # Cancel safety
     /// If the future is dropped, the snapshot is lost: later calls return [`SnapshotError::Interrupted`].
     pub async fn write_all(&mut self, mut bytes: &[u8]) -> Result<(), SnapshotError> {
-        // With an empty record, the snapshot of an empty state differs from one without a state.
-        if self.content.is_some() || bytes.is_empty() {
+        if self.content.is_some() {
             return self.append(&[bytes]).await;
         }
         self.check_usable()?;
         self.is_interrupted = true;
-        self.note_records(bytes.len()).await;
 
         let rt = Arc::clone(&self.log.shared().rt);
         while !bytes.is_empty() {
@@ -159,16 +151,6 @@ impl SnapshotWriter {
         }
         self.is_interrupted = false;
         Ok(())
-    }
-
-    /// A log of own records remembers that its program keeps a state, also if this snapshot fails or is lost.
-    async fn note_records(&mut self, count: usize) {
-        let shared = self.log.shared();
-        if count > 0 && shared.config.has_own_records && shared.snapshots.note_records(self.id) {
-            // If the log is closed or fenced, the next step says so.
-            let _ = shared.log_queue.push(LogOp::RenewState);
-            let _ = self.log.flush().await;
-        }
     }
 
     async fn encode<R: AsRef<[u8]>>(&mut self, records: &[R]) -> Result<(), SnapshotError> {
@@ -206,7 +188,6 @@ impl SnapshotWriter {
     pub async fn append_batch(&mut self, mut batch: Vec<u8>) -> Result<(), SnapshotError> {
         self.check_usable()?;
         let records = records_of(&batch)?;
-        self.note_records(records.len()).await;
 
         let mut content = self.content;
         let without_markers = match &mut content {
@@ -235,8 +216,6 @@ impl SnapshotWriter {
     /// # Errors
     /// With [`check_records`](crate::LogConfig::check_records): [`SnapshotError::NoMetadataVersion`],
     /// [`SnapshotError::NoClusterId`], or [`SnapshotError::UnfinishedTransaction`] if records are missing.
-    ///
-    /// [`SnapshotError::WouldLoseState`] in a log of your own records.
     ///
     /// [`SnapshotError::AlreadyKnown`] or [`SnapshotError::Outdated`] if another writer has
     /// published the same snapshot or a newer one in the meantime. After any error except `Fenced`, this

@@ -171,7 +171,7 @@ impl Follower {
         // The work of a dropped call may still run. Until its end, each request would be the same one.
         if !log.continues_at(asked.end_offset) {
             log.accepts_appends().await?;
-            return Ok(log.flush().await?);
+            return Ok(log.wait_for_queue().await?);
         }
         if self.transfer.is_some() || log.position() != asked {
             return Ok(());

@@ -2,7 +2,7 @@
 
 use crate::recover::apply::partition_dir::Apply;
 use crate::recover::apply::unused_snapshots::set_aside;
-use crate::recover::decide::choose_snapshot::SnapshotPlan;
+use crate::recover::decide::snapshot_plan::SnapshotPlan;
 use crate::values::ids::Offset;
 use kraftlog_codecs::names;
 use kraftlog_io::IoError;
@@ -17,7 +17,10 @@ impl Apply<'_> {
         }
         let stale = plan.stale.iter().map(|id| names::checkpoint_name(id.end_offset.0, id.epoch.0));
         let orphans = self.found.indexes.iter().filter(|(base, _)| !segments.contains(base));
-        let removed: Vec<String> = stale.chain(orphans.map(|(_, name)| name.clone())).collect();
+        let others = orphans.map(|(_, name)| name).chain(self.found.obsolete_files());
+        let mut removed = Vec::from_iter(stale.chain(others.cloned()));
+        removed.sort();
+        removed.dedup();
         for name in &removed {
             remove_if_exists(self.disk, &self.part_dir.join(name)).await?;
         }

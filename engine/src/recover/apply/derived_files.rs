@@ -1,6 +1,7 @@
 //! Files that are derived from the batches: index files, `leader-epoch-checkpoint`, and `partition.metadata`.
 //!
-//! Open replaces those that are missing, damaged, or disagree with the batches. On a full disk they wait.
+//! Open replaces those that are missing, damaged, or disagree with the batches. On a full disk they wait. A store
+//! has only the offset indexes.
 
 use crate::files::steps::FILE_MODE;
 use crate::log_state::epochs::{EpochCache, epoch_at};
@@ -55,6 +56,11 @@ impl Apply<'_> {
         };
         self.report.indexes_rebuilt.extend(known.index_fault.take().map(|fault| (path, fault)));
 
+        if self.kind.is_store() {
+            segment.indexer.time.clear();
+            return Ok(IndexesWritten { segment, offsets, times: 0 });
+        }
+
         let path = self.part_dir.join(names::time_index_name(known.base.0));
         let waiting = &mut segment.indexer.time;
         let times = match known.time_written.filter(|written| is_enough(written, waiting.len())) {
@@ -91,6 +97,9 @@ impl Apply<'_> {
         scan_result: &ScanResult,
     ) -> Result<Vec<EpochEntry>, IoError> {
         let derived = starting_at(scan_result.gathered.epochs.clone(), scan_result.plan.start);
+        if self.kind.is_store() {
+            return Ok(derived);
+        }
         if self.found.epochs_exist {
             let log = scan_result.plan.start..scan_result.gathered.end;
             self.report.epochs_rebuilt = match &self.found.epochs {
@@ -118,7 +127,7 @@ impl Apply<'_> {
     }
 
     pub(super) async fn write_partition_metadata(&mut self) -> Result<(), IoError> {
-        if self.found.partition_metadata_exists {
+        if self.found.partition_metadata_exists || self.kind.is_store() {
             return Ok(());
         }
         let text = PartitionMetadata::CLUSTER_METADATA.format();

@@ -14,7 +14,7 @@ use std::path::Path;
 pub const BLOCK_BYTES: u64 = 4096;
 
 /// Turns "no space left" into an error that says how much space open needs.
-pub(super) fn needs_space(bytes: u64) -> impl Fn(IoError) -> OpenError {
+pub(crate) fn needs_space(bytes: u64) -> impl Fn(IoError) -> OpenError {
     move |cause| match cause.kind() {
         IoErrorKind::NoSpace => OpenError::NoSpace { bytes: bytes.next_multiple_of(BLOCK_BYTES), cause },
         _ => OpenError::Io(cause),

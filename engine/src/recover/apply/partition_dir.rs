@@ -2,6 +2,7 @@
 
 use crate::files::steps::FILE_MODE;
 use crate::recover::read::found_dir::FoundDir;
+use crate::values::kind::LogKind;
 use crate::values::outcome::open_report::OpenReport;
 use kraftlog_io::{Disk, IoError, Rt, atomic};
 use std::path::Path;
@@ -11,6 +12,7 @@ pub(crate) struct Apply<'a> {
     pub(crate) disk: &'a dyn Disk,
     pub(crate) rt: &'a dyn Rt,
     pub(crate) part_dir: &'a Path,
+    pub(crate) kind: LogKind,
     pub(crate) found: &'a FoundDir,
     pub(crate) report: &'a mut OpenReport,
 }

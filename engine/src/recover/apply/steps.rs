@@ -92,7 +92,7 @@ impl Apply<'_> {
     ) -> Result<ActiveSegment, OpenError> {
         let written = self.write_index_files(&mut known, SegmentKind::Active).await?;
         let IndexesWritten { segment, offsets, times } = written;
-        let opened = ActiveSegment::open(self.disk, self.part_dir, &segment, offsets, times).await;
+        let opened = ActiveSegment::open(self.disk, self.part_dir, &segment, offsets, times, self.kind).await;
         segments.push(segment);
         // It creates missing index files.
         opened.map_err(needs_space(2 * BLOCK_BYTES))
@@ -103,7 +103,7 @@ impl Apply<'_> {
         base: Offset,
         segments: &mut Vec<Segment>,
     ) -> Result<ActiveSegment, OpenError> {
-        let created = ActiveSegment::create(self.disk, self.part_dir, base).await;
+        let created = ActiveSegment::create(self.disk, self.part_dir, base, self.kind).await;
         let active = created.map_err(needs_space(3 * BLOCK_BYTES))?;
         self.disk.sync_dir(self.part_dir).await?;
         segments.push(Segment::new(base));

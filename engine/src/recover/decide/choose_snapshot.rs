@@ -3,6 +3,8 @@
 //! Recovery passes what it found and follows the plan. It renames and removes nothing before it has a plan,
 //! so that a refusal changes nothing.
 
+use crate::recover::decide::snapshot_plan::SnapshotPlan;
+use crate::recover::decide::store_start::plan_of_store;
 use crate::recover::read::found_dir::FoundDir;
 use crate::recover::read::log_extent::LogExtent;
 use crate::values::config::Role;
@@ -22,36 +24,6 @@ pub(crate) struct Truncation {
     pub kafka_was_here: bool,
 }
 
-/// How the log starts.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SnapshotPlan {
-    /// Log start offset.
-    pub start: Offset,
-    /// The newest usable snapshot, from which voters, kraft.version, and the state come.
-    pub latest: Option<SnapshotId>,
-    /// This snapshot, which is also `latest`, replaces the log: log start and log end become its end offset.
-    pub truncate_fully_to: Option<SnapshotId>,
-    /// Snapshots that cannot be used and are not needed. Recovery renames and reports them.
-    pub set_aside: Vec<(SnapshotId, SnapshotFault)>,
-    /// Snapshots below the first segment. A newer one covers them, so recovery removes them.
-    pub stale: Vec<SnapshotId>,
-}
-
-impl SnapshotPlan {
-    /// Moves the log start to `start`, which the state file has recorded. Kafka does not store the log start,
-    /// and begins with the first segment again.
-    ///
-    /// The snapshots before `start` are stale: their removal was interrupted.
-    pub(crate) fn start_at(&mut self, start: Offset, inspected: &[Inspected]) {
-        if start <= self.start || self.latest.is_none_or(|latest| latest.end_offset < start) {
-            return;
-        }
-        let usable = inspected.iter().filter(|found| found.content.is_ok()).map(|found| found.id);
-        self.stale = usable.filter(|id| id.end_offset < start).collect();
-        self.start = start;
-    }
-}
-
 impl FoundDir {
     /// Decides how a log with this extent starts. An observer can fetch its records again, so any newer snapshot may replace them.
     pub(crate) fn choose_start(
@@ -60,6 +32,10 @@ impl FoundDir {
         snapshots: &[Inspected],
         role: Role,
     ) -> Result<SnapshotPlan, SnapshotRefusal> {
+        if let Some(state) = self.store_state() {
+            return plan_of_store(state, extent, snapshots, role);
+        }
+
         let kafka_was_here = self.kafka_was_here() || role == Role::Observer;
         let truncation = Truncation { intent: self.intent(), kafka_was_here };
 

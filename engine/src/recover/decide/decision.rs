@@ -9,14 +9,15 @@ use crate::recover::decide::node_id::own_id;
 use crate::recover::decide::scan_result::{ScanResult, lost_records, scan_result};
 use crate::recover::decide::vanished_log::check_not_vanished;
 use crate::recover::decide::voters::{check_static_voters, control_history};
-use crate::recover::read::found_dir::{self, FoundDir};
+use crate::recover::read::directory::read_dir;
+use crate::recover::read::found_dir::FoundDir;
 use crate::recover::read::snapshot_places;
 use crate::values::config::{LogConfig, Role};
 use crate::values::ids::{Offset, VoterSet};
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::LostEnd;
 use kraftlog_codecs::names;
-use kraftlog_io::disk::{BoxFuture, parent};
+use kraftlog_io::disk::{BoxFuture, list_through_links, parent};
 use kraftlog_io::{Disk, IoError};
 use std::path::Path;
 
@@ -24,8 +25,6 @@ use std::path::Path;
 pub(crate) struct Decision {
     pub(crate) found: FoundDir,
     pub(crate) scan_result: ScanResult,
-    /// The newest voter set in the log or in a snapshot.
-    pub(crate) voters: Option<VoterSet>,
     pub(crate) accepted: Accepted,
 }
 
@@ -52,12 +51,11 @@ pub(crate) fn decide<'a>(
     config: &'a LogConfig,
 ) -> BoxFuture<'a, Result<Decision, OpenError>> {
     Box::pin(async move {
-        let found = found_dir::read(disk, part_dir, config).await?;
+        let found = read_dir(disk, part_dir, list_through_links(disk, part_dir).await?, config).await?;
         let reading = Reading::of(disk, part_dir, config, found).await?;
         let accepted = reading.accept(disk, part_dir, config).await?;
 
-        let voters = reading.recorded_voters().cloned();
-        Ok(Decision { found: reading.found, scan_result: reading.scan_result, voters, accepted })
+        Ok(Decision { found: reading.found, scan_result: reading.scan_result, accepted })
     })
 }
 
@@ -73,7 +71,10 @@ pub(crate) async fn recorded_voters(
         check_not_vanished(disk, dir, config).await?;
         return Ok(None);
     }
-    Ok(decide(disk, &part_dir, config).await?.voters)
+
+    let Decision { found, scan_result, .. } = decide(disk, &part_dir, config).await?;
+    let control = control_history(config, &scan_result)?;
+    Ok(Reading { found, scan_result, control }.recorded_voters().cloned())
 }
 
 impl Reading {
@@ -102,7 +103,7 @@ impl Reading {
         if let Some(proof) = proof.as_ref().filter(|_| config.role == Role::Voter) {
             return Err(lost_records(proof, part_dir, &scan_result.segments, scan_result.gathered.end));
         }
-        if found.segments.is_empty() {
+        if found.segments.is_empty() && !found.is_restarting {
             check_not_vanished(disk, &parent(part_dir), config).await?;
         }
 

@@ -89,7 +89,7 @@ impl LogScan<'_> {
                 }
                 Join::UnfinishedDelete => {
                     self.deleted.extend(self.segments.drain(..at));
-                    let ScanStart { gathered, before, .. } = from_scratch(&self.segments);
+                    let ScanStart { gathered, before, .. } = from_scratch(segment.base);
                     (self.gathered, self.known, at) = (gathered, before, 0);
                     continue;
                 }
@@ -135,11 +135,13 @@ impl LogScan<'_> {
         segment: &FoundSegment,
         start: SegmentStart,
     ) -> Result<Option<Fault>, OpenError> {
-        let files = IndexFiles::read(self.disk, self.part_dir, segment.base).await?;
+        let files =
+            IndexFiles::read_of(self.disk, self.part_dir, segment.base, self.found.is_store()).await?;
         let expected = Expected {
             base: segment.base,
             index_file: files.offsets.as_deref().unwrap_or_default(),
             check_records: self.config.check_records,
+            is_live: false,
             found: self.found,
         };
         let scanned = scan::scan(file, start, &expected, &mut self.gathered, |_, _| {}).await?;

@@ -6,7 +6,8 @@
 //! | --- | --- |
 //! | `log_scan` | Does each segment continue the one before? |
 //! | `damage` | Is a bad batch a torn write, or corruption? |
-//! | `choose_snapshot` | Which snapshot does the log start from, and does a snapshot replace the log? |
+//! | `choose_snapshot`, `snapshot_plan` | Which snapshot does the log start from, and does a snapshot replace the log? |
+//! | `store_start` | The same for a WAL and a Raft store, which can start without a snapshot. |
 //! | `voters`, `membership` | Who are the voters, and is this node one of them? |
 //! | `lost_end`, `crash_states` | Does another file prove that the log has lost its last records? |
 //! | `vanished_log` | Is a directory without a log new, or has it lost the only copy of its records? |
@@ -23,5 +24,7 @@ pub(crate) mod membership;
 pub(crate) mod node_id;
 pub(crate) mod outdated_vote;
 pub(crate) mod scan_result;
+pub(crate) mod snapshot_plan;
+pub(crate) mod store_start;
 pub(crate) mod vanished_log;
 pub(crate) mod voters;

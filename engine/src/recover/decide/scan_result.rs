@@ -3,9 +3,10 @@
 use crate::files::snapshot::inspect::{inspect_all, verify};
 use crate::log_state::catalog::checkpoint_path;
 use crate::log_state::state::State;
-use crate::recover::decide::choose_snapshot::SnapshotPlan;
 use crate::recover::decide::log_scan::{ExplainedGaps, LogScan, TruncateAt};
 use crate::recover::decide::lost_end::Sign;
+use crate::recover::decide::snapshot_plan::SnapshotPlan;
+use crate::recover::decide::store_start::migrate;
 use crate::recover::read::found_dir::{FoundDir, FoundSegment};
 use crate::recover::read::known_segment::KnownSegment;
 use crate::recover::read::log_extent::LogExtent;
@@ -63,7 +64,7 @@ pub(crate) fn scan_result<'a>(
         let inspected = inspect_all(disk, part_dir, &found.catalog).await?;
         let resumed = resume_if_possible(disk, part_dir, config, found, &inspected).await?;
         let is_resumed = resumed.is_some();
-        let begin = resumed.unwrap_or_else(|| from_scratch(&found.segments));
+        let begin = resumed.unwrap_or_else(|| from_scratch(found.first_base()));
         let begun_at = (begin.segment, begin.start.position);
 
         let mut scan = LogScan {
@@ -79,12 +80,20 @@ pub(crate) fn scan_result<'a>(
             known: begin.before,
             batches: 0,
         };
-        let truncate_at = scan.run(begin.segment, begin.start).await?;
+        let mut truncate_at = scan.run(begin.segment, begin.start).await?;
         // These refusals come before those of the snapshots, because they say best what is wrong.
         check_records(&scan)?;
 
         let extent = scan.gathered.extent(scan.segments.first().map(|first| first.base));
-        let plan = found.choose_start(extent, &inspected, config.role)?;
+        let mut plan = found.choose_start(extent, &inspected, config.role)?;
+        if config.kind.is_store() && found.store_state().is_none() {
+            migrate(&mut plan, config.kind, &inspected);
+        }
+        if config.is_salvage() && plan.truncate_fully_to.is_none() && plan.start > extent.end {
+            // No record after the start is left, so the log continues there.
+            scan.deleted.append(&mut scan.segments);
+            (scan.known, scan.gathered, truncate_at) = (Vec::new(), Gathered::new(plan.start), None);
+        }
         if let Some(id) = plan.truncate_fully_to {
             check_replacement(&scan, id, extent).await?;
         }
@@ -120,7 +129,10 @@ async fn resume_if_possible(
     inspected: &[Inspected],
 ) -> Result<Option<ScanStart>, IoError> {
     // The state file knows nothing of the records before its log start.
-    let state = found.current_state().filter(|state| !starts_before(state, &found.segments, inspected));
+    let has_own_start = found.store_state().is_some();
+    let state = found
+        .resumable_state()
+        .filter(|state| has_own_start || !starts_before(state, &found.segments, inspected));
     let Some(state) = state else { return Ok(None) };
 
     let snapshot_end = latest_snapshot_end(state, &found.segments, inspected);

@@ -11,7 +11,12 @@ use crate::values::ids::{Epoch, Offset};
 use kraftlog_codecs::batch::Batch;
 
 /// The epoch that the batch should have, if its own is wrong. `before` is the epoch of the batch before it.
-pub(super) fn other_epoch(found: &FoundDir, batch: &Batch<'_>, before: Option<Epoch>) -> Option<Epoch> {
+pub(super) fn other_epoch(
+    found: &FoundDir,
+    batch: &Batch<'_>,
+    before: Option<Epoch>,
+    is_live: bool,
+) -> Option<Epoch> {
     let (base, epoch) = (batch.header().base_offset, Epoch(batch.header().leader_epoch));
     let state = found.current_state();
     if let Some(recorded) = state.and_then(|state| state.epoch_of_batch(Offset(base))) {
@@ -22,6 +27,12 @@ pub(super) fn other_epoch(found: &FoundDir, batch: &Batch<'_>, before: Option<Ep
         return None;
     }
 
+    if let Some(state) = found.store_state() {
+        // A store announces each term in its state record, and has no leader change that could excuse one.
+        return before.filter(|before| {
+            *before < epoch && state.next_epochs.is_some() && !is_live && found.record.is_some()
+        });
+    }
     // Only the log of a quorum has a vote.
     let (before, vote) = (before.filter(|before| *before < epoch)?, found.quorum.as_ref()?);
     let entries = found.epochs.as_deref().unwrap_or_default();

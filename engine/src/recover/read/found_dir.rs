@@ -1,14 +1,16 @@
 //! The files in the partition directory: one listing, and the content of the small files. Nothing is written.
 
 use crate::log_state::catalog::Catalog;
-use crate::log_state::own_state::{OWN_STATE_FILE, OWN_STATE_FILE_BYTES_MAX, OwnState};
 use crate::log_state::state::{STATE_BYTES_MAX, STATE_FILE, State};
+use crate::log_state::state_record::{DecodedFile, STATE_RECORD_FILE, STATE_RECORD_FILE_BYTES_MAX};
 use crate::log_state::vote::{Forgotten, NEW_VOTER_FILE, OwnId};
 use crate::recover::read::kafka_signs;
 use crate::recover::read::kafka_signs::KafkaSign;
+use crate::recover::read::small_file::small_file;
 use crate::values::config::LogConfig;
 use crate::values::error::not_a_file;
 use crate::values::ids::{NodeId, Offset, SnapshotId};
+use crate::values::kind::LogKind;
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::StateFault;
 use kraftlog_codecs::epochs::{EpochEntry, EpochsError};
@@ -19,8 +21,7 @@ use kraftlog_codecs::partition_metadata::PartitionMetadata;
 use kraftlog_codecs::quorum::{QuorumState, QuorumStateError, VersionData};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_codecs::{epochs, names};
-use kraftlog_io::disk::list_through_links;
-use kraftlog_io::{Disk, Entry, EntryKind, IoError, IoErrorKind, Op, disk};
+use kraftlog_io::{Disk, Entry, EntryKind, IoError, Op};
 use std::path::{Path, PathBuf};
 
 /// A restore writes the new log here until it is complete.
@@ -60,10 +61,18 @@ pub(crate) struct FoundDir {
     pub(crate) entries: Vec<Entry>,
     pub(crate) segments: Vec<FoundSegment>,
     pub(crate) catalog: Catalog,
+    /// The stored kind, or the one as which the directory is being opened.
+    pub(crate) kind: Option<LogKind>,
+    /// The content of `kraftlog.state`. In a store, it is combined with the state record.
     pub(crate) state: Option<State>,
+    /// The state record is newer than `kraftlog.state`. A scan can then resume only at the `checkpoint`.
+    pub(crate) is_state_file_outdated: bool,
+    pub(crate) checkpoint: Option<State>,
+    /// A store was discarding its whole log, so it has no segment.
+    pub(crate) is_restarting: bool,
     pub(crate) state_fault: Option<StateFault>,
     pub(crate) quorum: Option<QuorumState>,
-    pub(crate) own_state: Option<OwnState>,
+    pub(crate) record: Option<DecodedFile>,
     pub(crate) epochs: Result<Vec<EpochEntry>, EpochsError>,
     pub(crate) epochs_exist: bool,
     pub(crate) partition_metadata_exists: bool,
@@ -80,7 +89,7 @@ pub(crate) struct FoundDir {
     pub(crate) temporary: Vec<String>,
     /// Names with a suffix of Kafka's that Kafka does not write. Open ignores them.
     pub(crate) malformed: Vec<String>,
-    /// From `meta.properties` in the directory above. [`read_all_entries`] does not read it.
+    /// From `meta.properties` in the directory above. [`read_small_files`] does not read it.
     pub(crate) node_id: OwnId,
 }
 
@@ -90,16 +99,50 @@ impl FoundDir {
         Some(Forgotten::of_file(file.len))
     }
 
+    pub(crate) fn has_file(&self, name: &str) -> bool {
+        self.entries.iter().any(|entry| entry.name == name)
+    }
+
+    pub(crate) fn is_store(&self) -> bool {
+        self.kind.is_some_and(LogKind::is_store)
+    }
+
+    pub(super) fn set_kind(&mut self, kind: LogKind) {
+        self.kind = Some(kind);
+        // Some signs are only the absence of files. The others have shown a KRaft log, unless the kind is stored.
+        self.kafka_sign
+            .take_if(|sign| kind.is_store() && (self.record.is_some() || *sign == KafkaSign::NewLog));
+    }
+
+    /// The base offset of the first segment, also if that must still be created.
+    pub(crate) fn first_base(&self) -> Offset {
+        let recorded = self.state.as_ref().filter(|state| state.kind.is_some_and(LogKind::is_store));
+        self.segments
+            .first()
+            .map(|first| first.base)
+            .or(recorded.map(|state| state.start))
+            .unwrap_or(Offset::ZERO)
+    }
+
+    /// The state from whose last batch a scan can resume.
+    pub(crate) fn resumable_state(&self) -> Option<&State> {
+        if self.is_state_file_outdated { self.checkpoint.as_ref() } else { self.current_state() }
+    }
+
     /// A directory without files.
     pub(crate) fn empty() -> FoundDir {
         FoundDir {
             entries: Vec::new(),
             segments: Vec::new(),
             catalog: Catalog::default(),
+            kind: None,
             state: None,
+            is_state_file_outdated: false,
+            checkpoint: None,
+            is_restarting: false,
             state_fault: None,
             quorum: None,
-            own_state: None,
+            record: None,
             epochs: Ok(Vec::new()),
             epochs_exist: false,
             partition_metadata_exists: false,
@@ -142,38 +185,8 @@ impl FoundDir {
     }
 }
 
-/// Reads everything except the content of logs and snapshots.
-pub(crate) async fn read(
-    disk: &dyn Disk,
-    part_dir: &Path,
-    config: &LogConfig,
-) -> Result<FoundDir, OpenError> {
-    read_entries(disk, part_dir, list_through_links(disk, part_dir).await?, config).await
-}
-
-/// As [`read`], with this listing.
-pub(crate) async fn read_entries(
-    disk: &dyn Disk,
-    part_dir: &Path,
-    entries: Vec<Entry>,
-    config: &LogConfig,
-) -> Result<FoundDir, OpenError> {
-    let (found, refusals) = read_all_entries(disk, part_dir, entries, config).await?;
-    if let Some(refusal) = refusals.into_iter().next() {
-        return Err(refusal);
-    }
-
-    let node_id = match read_node_id(disk, &disk::parent(part_dir)).await {
-        // If the configuration has the node id, the log can be opened without reading `meta.properties`.
-        Err(error) if config.node_id.is_some() && !error.is_shortage() => OwnId::Damaged,
-        read => read?,
-    };
-    Ok(FoundDir { node_id, ..found })
-}
-
-/// As [`read_entries`], but continues after a small file that cannot be used, and returns the errors of such
-/// files.
-pub(crate) async fn read_all_entries(
+/// Reads the small files of this listing. It continues after one that cannot be used, and returns the errors of such files.
+pub(super) async fn read_small_files(
     disk: &dyn Disk,
     part_dir: &Path,
     entries: Vec<Entry>,
@@ -214,7 +227,7 @@ pub(crate) async fn read_all_entries(
                 if is_file
                     && matches!(
                         entry.name.strip_suffix(".tmp"),
-                        Some(STATE_FILE | NEW_VOTER_FILE | OWN_STATE_FILE)
+                        Some(STATE_FILE | NEW_VOTER_FILE | STATE_RECORD_FILE)
                     ) =>
             {
                 found.temporary.push(entry.name);
@@ -230,7 +243,7 @@ pub(crate) async fn read_all_entries(
         kafka_signs::find(&entries, &found.catalog, found.state.as_ref(), &found.preallocated_indexes);
     let results = [
         read_quorum(disk, part_dir, config, &mut found).await,
-        read_own_state(disk, part_dir, &entries, &mut found).await,
+        read_state_record(disk, part_dir, &entries, &mut found).await,
         read_epochs(disk, part_dir, &mut found).await,
         check_partition_metadata(disk, part_dir).await.map(|exists| found.partition_metadata_exists = exists),
     ];
@@ -239,7 +252,7 @@ pub(crate) async fn read_all_entries(
 
 /// The node id in `meta.properties`. A missing or damaged file is no error here: the start of a node checks
 /// it, and a bare log needs none.
-async fn read_node_id(disk: &dyn Disk, log_dir: &Path) -> Result<OwnId, IoError> {
+pub(super) async fn read_node_id(disk: &dyn Disk, log_dir: &Path) -> Result<OwnId, IoError> {
     let bytes = small_file(disk, &log_dir.join(names::META_PROPERTIES), SMALL_BYTES_MAX).await?;
     let Some(bytes) = bytes else { return Ok(OwnId::None) };
 
@@ -283,21 +296,23 @@ async fn read_quorum(
     Ok(())
 }
 
-async fn read_own_state(
+async fn read_state_record(
     disk: &dyn Disk,
     part_dir: &Path,
     entries: &[Entry],
     found: &mut FoundDir,
 ) -> Result<(), OpenError> {
-    let recorded = found.state.as_ref().map_or(0, |state| state.own_state);
-    if recorded == 0 && entries.iter().all(|entry| entry.name != OWN_STATE_FILE) {
+    let (kind, named) = found.state.as_ref().map_or((None, 0), |state| (state.kind, state.record_number));
+    let exists = entries.iter().any(|entry| entry.name == STATE_RECORD_FILE);
+    // A KRaft log of 0.2.0 can have this file, and ignores it.
+    if (named == 0 && !exists) || kind == Some(LogKind::Kraft) {
         return Ok(());
     }
 
-    let path = part_dir.join(OWN_STATE_FILE);
-    let file = small_file(disk, &path, OWN_STATE_FILE_BYTES_MAX).await?;
-    let state = file.as_deref().and_then(OwnState::decode).filter(|state| state.number >= recorded);
-    found.own_state = Some(state.ok_or(OpenError::OwnStateLost { path, exists: file.is_some() })?);
+    let path = part_dir.join(STATE_RECORD_FILE);
+    let file = small_file(disk, &path, STATE_RECORD_FILE_BYTES_MAX).await?;
+    let record = file.as_deref().and_then(DecodedFile::decode).filter(|record| record.number() >= named);
+    found.record = Some(record.ok_or(OpenError::StateRecordLost { path, exists: file.is_some() })?);
     Ok(())
 }
 
@@ -322,16 +337,4 @@ async fn check_partition_metadata(disk: &dyn Disk, part_dir: &Path) -> Result<bo
         Ok(found) => Err(OpenError::OtherTopic { path, found: found.topic_id }),
         Err(cause) => Err(OpenError::PartitionMetadataInvalid { path, cause }),
     }
-}
-
-/// The content of a small file. A file of more than `max` bytes is returned as one byte that no reader accepts.
-pub async fn small_file(disk: &dyn Disk, path: &Path, max: usize) -> Result<Option<Vec<u8>>, IoError> {
-    match disk::read_file(disk, path, max).await {
-        Err(error) if error.kind() == IoErrorKind::Failed && is_too_long(&error) => Ok(Some(vec![0xff])),
-        read => read,
-    }
-}
-
-fn is_too_long(error: &IoError) -> bool {
-    error.cause.kind() == std::io::ErrorKind::InvalidData
 }

@@ -2,7 +2,7 @@
 //!
 //! They are caches: a file with an invalid entry counts as missing, and open rebuilds it.
 
-use crate::recover::read::found_dir::small_file;
+use crate::recover::read::small_file::small_file;
 use crate::values::ids::Offset;
 use bytes::BytesMut;
 use kraftlog_codecs::batch::{BatchHeader, HEADER_BYTES};
@@ -29,7 +29,21 @@ pub(crate) struct IndexFiles {
 }
 
 impl IndexFiles {
-    pub(crate) async fn read(disk: &dyn Disk, part_dir: &Path, base: Offset) -> Result<IndexFiles, IoError> {
+    /// As [`read`](IndexFiles::read). A store has no time index, and is treated as if it had an empty one.
+    pub(crate) async fn read_of(
+        disk: &dyn Disk,
+        part_dir: &Path,
+        base: Offset,
+        is_store: bool,
+    ) -> Result<IndexFiles, IoError> {
+        if !is_store {
+            return IndexFiles::read(disk, part_dir, base).await;
+        }
+        let offsets = IndexFiles::read_offsets(disk, part_dir, base).await?;
+        Ok(IndexFiles { times: Some(Vec::new()), time_bytes: Some(0), ..offsets })
+    }
+
+    async fn read_offsets(disk: &dyn Disk, part_dir: &Path, base: Offset) -> Result<IndexFiles, IoError> {
         let mut files = IndexFiles::default();
         let path = part_dir.join(names::offset_index_name(base.0));
         if let Some(bytes) = small_file(disk, &path, INDEX_BYTES_MAX).await? {
@@ -39,6 +53,11 @@ impl IndexFiles {
                 Err(fault) => files.offset_fault = Some(fault.to_string()),
             }
         }
+        Ok(files)
+    }
+
+    pub(crate) async fn read(disk: &dyn Disk, part_dir: &Path, base: Offset) -> Result<IndexFiles, IoError> {
+        let mut files = IndexFiles::read_offsets(disk, part_dir, base).await?;
         let path = part_dir.join(names::time_index_name(base.0));
         if let Some(bytes) = small_file(disk, &path, TIME_INDEX_BYTES_MAX).await? {
             files.time_bytes = Some(bytes.len());

@@ -133,6 +133,8 @@ pub(crate) struct Expected<'a> {
     /// Entries of the index file.
     pub(crate) index_file: &'a [OffsetEntry],
     pub(crate) check_records: bool,
+    /// The log is open, so its batches can be newer than `found`.
+    pub(crate) is_live: bool,
     pub(crate) found: &'a FoundDir,
 }
 
@@ -239,7 +241,7 @@ fn take<'b>(
     }
     // After damage, the last batch says nothing about this one.
     let before = gathered.last.map(|last| last.epoch).filter(|epoch| *epoch == gathered.last_epoch);
-    if let Some(recorded) = other_epoch(expected.found, &batch, before) {
+    if let Some(recorded) = other_epoch(expected.found, &batch, before, expected.is_live) {
         return Err(Fault::WrongEpoch { epoch, expected: recorded });
     }
     if epoch < gathered.last_epoch {

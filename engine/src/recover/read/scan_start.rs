@@ -37,9 +37,8 @@ pub(crate) struct ScanStart {
     pub(crate) before: Vec<KnownSegment>,
 }
 
-/// The start of a scan of the complete log.
-pub(crate) fn from_scratch(segments: &[FoundSegment]) -> ScanStart {
-    let base = segments.first().map_or(Offset::ZERO, |segment| segment.base);
+/// The start of a scan of the complete log, whose first segment begins at `base`.
+pub(crate) fn from_scratch(base: Offset) -> ScanStart {
     ScanStart {
         segment: 0,
         start: SegmentStart::front(base),
@@ -65,7 +64,7 @@ pub(crate) async fn resume(
     }
     // A read has found a damaged batch. An observer scans the complete log, truncates it there, and fetches
     // the rest again. A voter must not truncate its log, and may never need that batch.
-    if state.damaged.is_some() && config.role == Role::Observer {
+    if (state.damaged.is_some() && config.role == Role::Observer) || config.is_salvage() {
         return Ok(None);
     }
     let recorded = &segments[..state.segments.len()];
@@ -81,7 +80,9 @@ pub(crate) async fn resume(
     // The batch is read again, and with it an epoch that begins there.
     gathered.epochs = state.epochs.iter().copied().filter(|entry| entry.start_offset < last.base.0).collect();
     let needed_from = snapshot_end.unwrap_or(segments[0].base);
-    let control = if let Some(marks) = &state.marks
+    let control = if config.kind.is_store() {
+        Some(Vec::new())
+    } else if let Some(marks) = &state.marks
         && state.control_from.is_some_and(|from| from <= needed_from)
     {
         gathered.marks = marks.clone();
@@ -94,8 +95,8 @@ pub(crate) async fn resume(
     };
     let Some(control) = control else { return Ok(None) };
     gathered.control = control;
-    let Some(before) = unread(disk, part_dir, &segments[..=number]).await? else { return Ok(None) };
-    let Some(start) = start_at(disk, part_dir, segment, last).await? else { return Ok(None) };
+    let Some(before) = unread(disk, part_dir, config, &segments[..=number]).await? else { return Ok(None) };
+    let Some(start) = start_at(disk, part_dir, config, segment, last).await? else { return Ok(None) };
     Ok(Some(ScanStart { segment: number, start, gathered, before }))
 }
 
@@ -117,21 +118,23 @@ fn lengths_agree(state: &State, segments: &[FoundSegment]) -> bool {
 async fn unread(
     disk: &dyn Disk,
     part_dir: &Path,
+    config: &LogConfig,
     segments: &[FoundSegment],
 ) -> Result<Option<Vec<KnownSegment>>, IoError> {
-    let one = |next: usize| unread_one(disk, part_dir, &segments[next - 1], segments[next].base);
+    let one = |next: usize| unread_one(disk, part_dir, config, &segments[next - 1], segments[next].base);
     for_all((1..segments.len()).collect(), one).await.into_iter().collect()
 }
 
 async fn unread_one(
     disk: &dyn Disk,
     part_dir: &Path,
+    config: &LogConfig,
     segment: &FoundSegment,
     end: Offset,
 ) -> Result<Option<KnownSegment>, IoError> {
-    let files = IndexFiles::read(disk, part_dir, segment.base).await?;
+    let files = IndexFiles::read_of(disk, part_dir, segment.base, config.kind.is_store()).await?;
     let (Some(index), Some(times)) = (files.offsets, files.times) else { return Ok(None) };
-    if !index_fits(&index, segment.len, end.0 - segment.base.0 - 1) {
+    if !index_fits(config, &index, segment.len, end.0 - segment.base.0 - 1) {
         return Ok(None);
     }
     // A truncation can make this segment the active one again, and a roll then needs its age.
@@ -144,29 +147,33 @@ async fn unread_one(
 async fn start_at(
     disk: &dyn Disk,
     part_dir: &Path,
+    config: &LogConfig,
     segment: &FoundSegment,
     last: LastBatch,
 ) -> Result<Option<SegmentStart>, IoError> {
-    let files = IndexFiles::read(disk, part_dir, segment.base).await?;
+    let files = IndexFiles::read_of(disk, part_dir, segment.base, config.kind.is_store()).await?;
     let (Some(mut index), Some(mut times)) = (files.offsets, files.times) else { return Ok(None) };
     let last_relative = last.base.0 - segment.base.0;
     index.retain(|entry| i64::from(entry.position).cast_unsigned() < last.position);
-    if !index_fits(&index, last.position, last_relative - 1) {
+    if !index_fits(config, &index, last.position, last_relative - 1) {
         return Ok(None);
     }
     times.retain(|entry| i64::from(entry.relative_offset) < last_relative);
     let mut indexer = Indexer::resume(segment.base, 0, None);
     indexer.take_over(&times);
+    indexer.continue_after(&index, last.position);
     let first_timestamp = first_timestamp(disk, segment).await?;
     Ok(Some(SegmentStart { position: last.position, index, indexer, first_timestamp }))
 }
 
 /// True if no entry of a checked index is beyond the segment, and the part after the last entry is short.
-fn index_fits(index: &[OffsetEntry], log_bytes: u64, last_relative: i64) -> bool {
+fn index_fits(config: &LogConfig, index: &[OffsetEntry], log_bytes: u64, last_relative: i64) -> bool {
     let (position, relative) =
         index.last().map_or((0, -1), |last| (i64::from(last.position), i64::from(last.relative_offset)));
     // The largest batches that Kafka writes may follow each other without an entry between them.
-    let open_max = 3 * BATCH_BYTES_MAX as u64;
+    // In a store, a batch that exceeds the size of a segment is alone in its segment.
+    let may_be_one_batch = config.kind.is_store() && log_bytes > config.segment_bytes_max;
+    let open_max = if may_be_one_batch { u64::MAX } else { 3 * BATCH_BYTES_MAX as u64 };
     position.cast_unsigned() <= log_bytes
         && relative <= last_relative
         && log_bytes - position.cast_unsigned() <= open_max

@@ -49,7 +49,7 @@ pub enum AppendError {
     /// A record is not a metadata record that this build can read. With it, the log could not be opened
     /// again. `LogConfig::check_records` switches this check off.
     #[error(
-        "record {index} of the append is not an encoded metadata record that this build can read; encode it with `MetadataRecord::encode`, or open the log with `LogConfig::for_own_records`, which sets `check_records` to false"
+        "record {index} of the append is not an encoded metadata record that this build can read; encode it with `MetadataRecord::encode`, or switch off `LogConfig::check_records` for record types of your own; without Kafka, use a `Wal` or a `RaftStore`"
     )]
     BadRecord {
         /// Number of the record in its batch, from 0.
@@ -189,7 +189,7 @@ pub enum AppendError {
     /// An earlier append has failed, with all that were queued after it. The records of this one may need theirs, so it is not in the
     /// log either. Calls that begin after this error are accepted again: append the missing records first, or resign.
     #[error(
-        "an earlier append failed, and this one may need its records; append the failed records and these again, or resign"
+        "an earlier append failed, and this one may need its records; append the failed records and these again, or resign if you lead a quorum"
     )]
     EarlierFailed(#[source] Arc<AppendError>),
     /// The log is being truncated, or replaced by a snapshot. Its end changes, so read it again before the next append.
@@ -201,11 +201,6 @@ pub enum AppendError {
     /// The log is closed.
     #[error("the log is closed")]
     Closed,
-    /// The log is from [`open_alone`](crate::MetadataLog::open_alone), and the batch has voters, or is of another leader or epoch.
-    #[error(
-        "a log from `open_alone` takes no voters, and no records of another leader or epoch; append your records with the epoch `last_epoch`"
-    )]
-    Alone,
 }
 
 impl AppendError {
@@ -226,7 +221,6 @@ impl AppendError {
             | AppendError::AmbiguousEnd { .. }
             | AppendError::EpochGoesDown { .. } => ErrorKind::Refused,
             AppendError::Empty
-            | AppendError::Alone
             | AppendError::BadRecord { .. }
             | AppendError::BadControl(_)
             | AppendError::BatchTooLarge { .. }

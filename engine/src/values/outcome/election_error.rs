@@ -62,17 +62,9 @@ pub enum ElectionError {
         /// That of this node.
         own: String,
     },
-    /// A state of your own is too large.
-    #[error("the state has {bytes} bytes, but the limit is {bytes_max}; keep a large state in a snapshot")]
-    StateTooLarge { bytes: usize, bytes_max: usize },
     /// The file could not be written.
     #[error("the vote could not be written")]
     VoteNotWritten(#[source] IoError),
-    /// The log is from [`open_alone`](crate::MetadataLog::open_alone).
-    #[error(
-        "a log from `open_alone` has no quorum, and stores no vote; give a node of a quorum another directory"
-    )]
-    Alone,
 
     // The begin of an epoch.
     /// The log has this epoch, or a higher one.
@@ -113,12 +105,6 @@ pub enum ElectionError {
     /// The epoch checkpoint could not be written.
     #[error("the epoch checkpoint could not be written")]
     EpochNotWritten(#[source] IoError),
-    /// The log is from [`open_alone`](crate::MetadataLog::open_alone), and each later open needs a higher epoch.
-    #[error(
-        "a log from `open_alone` skips no epoch, and epoch {given} is not the next one; append with the epoch `last_epoch`"
-    )]
-    #[non_exhaustive]
-    Skips { given: Epoch },
 
     // The first batch of a leader.
     /// The given leader is another node. Nothing was recorded.
@@ -179,15 +165,12 @@ impl ElectionError {
             | E::NotRecorded { .. }
             | E::HasLeader { .. }
             | E::NoNodeId { .. }
-            | E::Skips { .. }
             | E::Ended { .. }
             | E::NoVoterSet { .. }
             | E::NotAVoter { .. }
             | E::OtherDirectory { .. }
             | E::NotFirst { .. } => ErrorKind::Refused,
             E::OwnId { .. }
-            | E::Alone
-            | E::StateTooLarge { .. }
             | E::NegativeId { .. }
             | E::Invalid { .. }
             | E::OtherCluster { .. }

@@ -158,24 +158,14 @@ pub enum LogError {
     /// cleaning tries again.
     #[error("{}", not_cleaned(.0))]
     NotCleaned(#[source] IoError),
-    /// [`start_at`](crate::MetadataLog::start_at) needs a log of [your own records](crate::LogConfig::for_own_records).
-    #[error(
-        "a log of Kafka's records needs the snapshot before its start; store it with `store_snapshot`, or open the log with `LogConfig::for_own_records`"
-    )]
-    NotOwnRecords,
-    /// In a log of own records, the snapshot has no records, and an older one has the state of the program.
-    #[error(
-        "snapshot {id} has no records, and snapshot {state} has your state; write a newer snapshot of that state, and name it"
-    )]
-    #[non_exhaustive]
-    WouldLoseState {
-        /// The snapshot given.
-        id: SnapshotId,
-        /// The snapshot that stays.
-        state: SnapshotId,
-    },
 
     // The end of the log.
+    /// An append failed before a flush or a close, and no caller had received that failure. Its records, and those that were queued
+    /// behind it, are not in the log. The failure is reported once.
+    #[error(
+        "an earlier append failed, and its records are not in the log; append them again when the cause is removed"
+    )]
+    AppendLost(#[source] Arc<AppendError>),
     /// The unused end of the active segment could not be truncated. The log is closed anyway.
     #[error("the unused end of the active segment could not be truncated")]
     NotTrimmed(#[source] IoError),
@@ -192,9 +182,7 @@ impl LogError {
     pub fn kind(&self) -> ErrorKind {
         use LogError as E;
         match self {
-            E::OutOfRange { .. } | E::Control(_) | E::UnknownSnapshot { .. } | E::NotOwnRecords => {
-                ErrorKind::Invalid
-            }
+            E::OutOfRange { .. } | E::Control(_) | E::UnknownSnapshot { .. } => ErrorKind::Invalid,
             E::CorruptBatch { .. }
             | E::WrongEpoch { .. }
             | E::NoUsableSnapshot(_)
@@ -204,14 +192,14 @@ impl LogError {
             | E::IsLeader { .. }
             | E::Late { .. }
             | E::ForeignSnapshot { .. }
-            | E::Conflict(_)
-            | E::WouldLoseState { .. } => ErrorKind::Refused,
+            | E::Conflict(_) => ErrorKind::Refused,
             E::NotCommitted { .. } | E::Fetched { .. } => ErrorKind::Retry,
             E::Snapshot(cause)
             | E::SnapshotDoesNotFit(cause)
             | E::DamagedSnapshot(cause)
             | E::UnusableSnapshot(cause) => cause.kind(),
             E::Append(cause) => cause.kind(),
+            E::AppendLost(cause) => cause.kind(),
             E::Io(cause) | E::NotTruncated(cause) | E::NotCleaned(cause) | E::NotTrimmed(cause) => {
                 io_kind(cause)
             }

@@ -8,4 +8,5 @@ pub(crate) mod log_error;
 pub(crate) mod open_error;
 pub(crate) mod open_report;
 pub(crate) mod read;
+pub(crate) mod store_error;
 pub(crate) mod vote;

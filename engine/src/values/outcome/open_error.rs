@@ -2,6 +2,7 @@
 
 use crate::values::error::{ErrorKind, backend_kind, io_kind, lock_kind};
 use crate::values::ids::{Epoch, NodeId, Offset};
+use crate::values::kind::LogKind;
 use crate::values::outcome::control::ControlFault;
 use crate::values::snapshot::refusal::SnapshotRefusal;
 use kraftlog_codecs::epochs::EpochsError;
@@ -235,7 +236,7 @@ pub enum OpenError {
         level: i16,
     },
     /// A record that only a newer build knows, or one that is not Kafka's.
-    #[error("{}: the record at offset {offset} has type {api_key} version {version}, which this build does not know; if Kafka wrote it, use a newer build; a program with records of its own needs `LogConfig::for_own_records`", path.display())]
+    #[error("{}: the record at offset {offset} has type {api_key} version {version}, which this build does not know; if Kafka wrote it, use a newer build; a node with record types of its own must switch off `LogConfig::check_records`", path.display())]
     UnknownRecordType {
         /// The directory.
         path: PathBuf,
@@ -270,13 +271,13 @@ pub enum OpenError {
         #[source]
         cause: QuorumStateError,
     },
-    /// The file of [`store_own_state`](crate::MetadataLog::store_own_state) is damaged, is an older copy, or has vanished.
+    /// The file with the hard state and the log start of a store is damaged, is an older copy, or has vanished.
     #[error(
-        "{} is {}, and without it this node could vote twice in one term; nothing was changed; keep the directory, remove the node from its quorum, and add one with a new directory",
+        "{} is {}, and only this file has the saved state and the log start",
         path.display(), if *exists { "damaged or an older copy" } else { "missing" }
     )]
     #[non_exhaustive]
-    OwnStateLost {
+    StateRecordLost {
         /// The file.
         path: PathBuf,
         /// False if it has vanished.
@@ -371,36 +372,42 @@ pub enum OpenError {
         /// The durable end of that log.
         offset: Offset,
     },
-    /// [`open_alone`](crate::MetadataLog::open_alone) has found the identity of a node, a vote, or voters.
+    /// The directory contains another kind of log.
     #[error(
-        "{} shows that the directory belongs to a node of a quorum, and `open_alone` would commit records without that quorum; keep these files, and give your own records another directory",
-        path.display()
+        "{} contains a {}, not a {wanted}, as {} shows; nothing was changed; open it with {}, or choose another directory",
+        path.display(), either(found, |kind| kind.to_string(), " or a "), evidence.display(), either(found, LogKind::opener, " or ")
     )]
     #[non_exhaustive]
-    NotAlone {
-        /// The file, or the folder of a log that has voters.
-        path: PathBuf,
-    },
-    /// [`open_alone`](crate::MetadataLog::open_alone) has found damage.
-    #[error(
-        "the log in {} is damaged, and `kraftlog repair` does not change a log of your own records; keep a copy of the directory, and put a backup in its place. \
-         To give up the records from the damage on instead, open it once with `MetadataLog::open` and the `role` `Observer`, and close it. \
-         The cause has advice for a node of a quorum, which does not apply",
-        path.display()
-    )]
-    #[non_exhaustive]
-    DamagedAlone {
+    WrongKind {
         /// The directory.
         path: PathBuf,
+        /// Its kind. The files of an earlier release can fit several.
+        found: Vec<LogKind>,
+        /// The kind that the caller tried to open.
+        wanted: LogKind,
+        /// The file that shows it.
+        evidence: PathBuf,
+    },
+    /// A [`Wal`](crate::Wal) or a [`RaftStore`](crate::RaftStore) has lost acknowledged data.
+    #[error(
+        "the {kind} in {} is damaged; nothing was changed; {}. If the cause advises `kraftlog repair`, ignore that: it is for a KRaft log",
+        path.display(), if *kind == LogKind::Wal { DAMAGED_WAL } else { DAMAGED_RAFT_STORE }
+    )]
+    #[non_exhaustive]
+    DamagedStore {
+        /// The directory.
+        path: PathBuf,
+        /// The kind of the store.
+        kind: LogKind,
         /// The damage.
         #[source]
         cause: Box<OpenError>,
     },
-    /// The log of an only voter, or one of [your own records](crate::LogConfig::for_own_records), is gone with all its files.
+    /// The log of an only voter, or of a store, is gone with all its files.
     #[error(
         "the log in {} is gone: {} shows that there was one{}; nothing was changed; {}",
         path.display(), marker.display(), if *is_of_node { ", and no other voter has its records" } else { "" },
-        if *is_of_node { VANISHED_OF_NODE } else { VANISHED_ALONE }
+        if *is_of_node { VANISHED_OF_NODE } else { VANISHED_OF_STORE }
     )]
     #[non_exhaustive]
     LogVanished {
@@ -418,8 +425,17 @@ pub const VANISHED_OF_NODE: &str = "bring the folder back, or restore the node f
     To begin an empty cluster on purpose, move the log directories away, and format the node again. \
     If Kafka has added other voters since, remove kraftlog.has-log, and the node fetches their log";
 /// What to do after [`OpenError::LogVanished`] in any other directory.
-pub const VANISHED_ALONE: &str = "bring the folder back. Under a Raft library, it had the vote: without it, remove the node from its quorum, and add one \
+pub const VANISHED_OF_STORE: &str = "bring the folder back. Under a Raft library, it had the vote: without it, remove the node from its quorum, and add one \
     with a new directory. Without a quorum, put a backup there. To begin an empty log on purpose, remove kraftlog.has-log";
+/// What to do about a damaged WAL.
+pub const DAMAGED_WAL: &str = "keep a copy of the directory, and put a backup in its place, or open it once with `WalOptions::salvage` to give up what is damaged";
+/// What to do about a damaged Raft store.
+pub const DAMAGED_RAFT_STORE: &str = "a node that forgets votes or entries endangers its cluster, so keep the directory, remove the node from the cluster, \
+    and add one with a new directory";
+
+fn either<T: ToString>(kinds: &[LogKind], name: impl Fn(LogKind) -> T, separator: &str) -> String {
+    Vec::from_iter(kinds.iter().map(|kind| name(*kind).to_string())).join(separator)
+}
 
 fn crcs(stored: Option<u32>, computed: Option<u32>) -> String {
     match (stored, computed) {
@@ -469,16 +485,16 @@ impl OpenError {
             | OpenError::FolderLost { .. }
             | OpenError::LogVanished { .. }
             | OpenError::OtherBatch { .. }
-            | OpenError::DamagedAlone { .. }
+            | OpenError::DamagedStore { .. }
             | OpenError::QuorumStateInvalid { .. }
-            | OpenError::OwnStateLost { .. }
+            | OpenError::StateRecordLost { .. }
             | OpenError::PartitionMetadataInvalid { .. } => ErrorKind::Corrupt,
             OpenError::MigrationUnfinished { .. }
             | OpenError::RestoreInterrupted { .. }
             | OpenError::ClusterIdMismatch { .. }
             | OpenError::NodeIdMismatch { .. }
             | OpenError::VoterSetMismatch { .. }
-            | OpenError::NotAlone { .. }
+            | OpenError::WrongKind { .. }
             | OpenError::OtherTopic { .. } => ErrorKind::Refused,
             OpenError::UnsupportedMetadataVersion { .. }
             | OpenError::UnknownRecordType { .. }

@@ -5,6 +5,7 @@ use crate::values::engine_error::EngineError;
 use crate::values::error::{ErrorKind, Fenced, QueueClosed, io_kind};
 use crate::values::ids::{Epoch, Leader, Offset, SnapshotId};
 use crate::values::outcome::control::ControlFault;
+use crate::values::outcome::store_error::StoreError;
 use crate::values::snapshot::encode_refusal::EncodeRefusal;
 use crate::values::snapshot::fault::SnapshotFault;
 use kraftlog_io::IoError;
@@ -136,18 +137,9 @@ pub enum SnapshotError {
     /// The log has a ClusterIdRecord, but the snapshot has none.
     #[error("snapshot {id} lacks the ClusterIdRecord of the log; write it again with the complete state")]
     NoClusterId { id: SnapshotId },
-    /// In a log of [your own records](crate::LogConfig::for_own_records), it has no records, and would replace a snapshot that has some, or that is
-    /// still written.
-    #[error(
-        "snapshot {id} has no records, and would replace the state in snapshot {state}; if your state is empty now, write one record that says so. If it is a leader's snapshot, give the file with its state to `store_snapshot`"
-    )]
-    #[non_exhaustive]
-    WouldLoseState {
-        /// The id asked for.
-        id: SnapshotId,
-        /// The snapshot that stays.
-        state: SnapshotId,
-    },
+    /// A `Wal` or a `RaftStore` does not accept the snapshot.
+    #[error(transparent)]
+    Refused(#[from] StoreError),
     /// The future of a [`write_all`](crate::snapshot::SnapshotWriter::write_all) was dropped.
     #[error("snapshot {id} lacks bytes, because a write was interrupted; begin it again")]
     #[non_exhaustive]
@@ -300,7 +292,6 @@ impl SnapshotError {
             | E::BelowLogStart { .. }
             | E::AboveHighWatermark { .. }
             | E::InsideTransaction { .. }
-            | E::WouldLoseState { .. }
             | E::Conflict { .. }
             | E::IsLeader { .. }
             | E::NotFollowing { .. }
@@ -310,6 +301,7 @@ impl SnapshotError {
             | E::OtherLeader { .. } => ErrorKind::Refused,
             E::Invalid { fault, .. } | E::ReceivedDamaged { fault, .. } => fault.kind(),
             E::Read { cause, .. } => cause.kind(),
+            E::Refused(refusal) => refusal.kind(),
             E::NoSpace { .. } => ErrorKind::Retry,
             E::Damaged { .. } => ErrorKind::Corrupt,
             E::Io(cause) => io_kind(cause),

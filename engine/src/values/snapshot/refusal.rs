@@ -42,6 +42,16 @@ pub enum SnapshotRefusal {
         #[source]
         fault: SnapshotFault,
     },
+    /// A store lacks the segment with its first record.
+    #[error(
+        "the log starts at {log_start}, but its first segment in {PART_DIR} begins at {first_base}: an earlier segment is missing"
+    )]
+    MissingStart {
+        /// The recorded log start.
+        log_start: Offset,
+        /// Base offset of the first segment.
+        first_base: Offset,
+    },
     /// The newest snapshot ends above the log end: the log has lost its last records.
     #[error(
         "log ends at {log_end} in epoch {last_epoch}, before the end of snapshot {PART_DIR}/{id}.checkpoint: its last records are lost; {REPAIR}"

@@ -51,7 +51,7 @@ fn assert_refused(dir: &Path, sign: &str) {
 
     let error = try_open(dir).unwrap_err();
     let is_named =
-        matches!(error.downcast_ref(), Some(OpenError::NotAlone { path, .. }) if path.ends_with(sign));
+        matches!(error.downcast_ref(), Some(OpenError::WrongKind { path, .. }) if path.ends_with(sign));
     assert!(is_named, "{error}");
     assert_eq!(error.kind(), ErrorKind::Refused);
     assert!(files(dir) == before, "{sign}");
@@ -254,7 +254,7 @@ fn a_sound_log_reports_no_missing_vote_and_a_damaged_one_no_advice_for_a_node() 
     fs::write(snapshot, bytes).unwrap();
 
     let error = try_open(folder.path()).unwrap_err();
-    assert!(matches!(error.downcast_ref(), Some(OpenError::DamagedAlone { .. })), "{error}");
+    assert!(matches!(error.downcast_ref(), Some(OpenError::DamagedStore { .. })), "{error}");
     assert_eq!(error.kind(), ErrorKind::Corrupt);
 }
 

@@ -204,10 +204,10 @@ fn open_refuses_a_directory_that_has_lost_the_vote_or_the_whole_log() {
     let good = std::fs::read(&file).unwrap();
     for bad in [&good[..good.len() - 1], &older] {
         std::fs::write(&file, bad).unwrap();
-        assert!(matches!(try_open_real(folder.path()), Err(OpenError::OwnStateLost { exists: true, .. })));
+        assert!(matches!(try_open_real(folder.path()), Err(OpenError::StateRecordLost { exists: true, .. })));
     }
     std::fs::remove_file(&file).unwrap();
-    assert!(matches!(try_open_real(folder.path()), Err(OpenError::OwnStateLost { exists: false, .. })));
+    assert!(matches!(try_open_real(folder.path()), Err(OpenError::StateRecordLost { exists: false, .. })));
 
     std::fs::write(&file, good).unwrap();
     let log = try_open_real(folder.path()).unwrap();

@@ -19,7 +19,7 @@ use crate::progress::OnProgress;
 use crate::source::{Source, private_dir};
 use kraftlog_core::Offset;
 use kraftlog_core::codecs::names::METADATA_PARTITION_DIR;
-use kraftlog_core::internal::OWN_STATE_FILE;
+use kraftlog_core::internal::STATE_RECORD_FILE;
 use kraftlog_core::io::rt::block_on;
 use kraftlog_core::io::{Op, PortableDisk};
 use kraftlog_tools::offline::{Directory, Excerpt, Finding, Target, VerifyOptions};
@@ -203,7 +203,7 @@ fn check(
         })?;
 
     // This mark of a lost vote is on purpose, and the findings of the origin have it.
-    let own_state = dir.join(METADATA_PARTITION_DIR).join(OWN_STATE_FILE);
+    let own_state = dir.join(METADATA_PARTITION_DIR).join(STATE_RECORD_FILE);
     if own_state.metadata().is_ok_and(|file| file.len() == 0) {
         std::fs::remove_file(&own_state).map_err(at(Op::Remove, &own_state))?;
     }

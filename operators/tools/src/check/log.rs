@@ -119,7 +119,7 @@ fn refusal(error: impl Into<OpenError>) -> Box<Finding> {
         OpenError::Snapshot(SnapshotRefusal::MissingSnapshot { .. })
         | OpenError::EpochCacheInvalid { .. }
         | OpenError::QuorumStateInvalid { .. }
-        | OpenError::OwnStateLost { .. }
+        | OpenError::StateRecordLost { .. }
         | OpenError::UnsupportedQuorumStateVersion { .. }
         | OpenError::PartitionMetadataInvalid { .. }
         | OpenError::OtherTopic { .. } => Effect::Stops,

@@ -8,7 +8,7 @@ use kraftlog_codecs::partition_metadata::PartitionMetadata;
 use kraftlog_codecs::secrets::Length;
 use kraftlog_codecs::{epochs, names};
 use kraftlog_core::internal::{
-    EMPTY_SNAPSHOT_BYTES, META_PROPERTIES_BYTES_MAX, OWN_STATE_FILE, OWN_STATE_FILE_BYTES_MAX,
+    EMPTY_SNAPSHOT_BYTES, META_PROPERTIES_BYTES_MAX, STATE_RECORD_FILE, STATE_RECORD_FILE_BYTES_MAX,
     checkpoint_path, epochs_from, file_changed_error,
 };
 use kraftlog_core::{Epoch, Offset, SnapshotId};
@@ -186,7 +186,8 @@ impl Directory {
         // It is read after the log, so that it knows the epoch of the last batch.
         let vote = read_file(disk, &self.report.part_dir.join(names::QUORUM_STATE), 1 << 20).await?;
         let own_state =
-            read_file(disk, &self.report.part_dir.join(OWN_STATE_FILE), OWN_STATE_FILE_BYTES_MAX).await?;
+            read_file(disk, &self.report.part_dir.join(STATE_RECORD_FILE), STATE_RECORD_FILE_BYTES_MAX)
+                .await?;
         let files = [
             (
                 names::LEADER_EPOCH_CHECKPOINT,
@@ -194,7 +195,7 @@ impl Directory {
             ),
             (names::PARTITION_METADATA, Some(PartitionMetadata::CLUSTER_METADATA.format().into())),
             (names::QUORUM_STATE, vote),
-            (OWN_STATE_FILE, own_state),
+            (STATE_RECORD_FILE, own_state),
         ];
         Ok(files
             .into_iter()

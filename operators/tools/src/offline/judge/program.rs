@@ -58,7 +58,7 @@ async fn is_of_program(
     if place.config.is_some() {
         return Ok(false);
     }
-    if found.vote().is_none() && found.has_own_state() {
+    if found.vote().is_none() && found.hard_state().is_some() {
         return Ok(true);
     }
 

@@ -8,7 +8,7 @@ use kraftlog_codecs::quorum::{QuorumStateError, QuorumStateFault};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::SnapshotId;
 use kraftlog_core::bare_log::{OpenError, ValidAfter};
-use kraftlog_core::internal::{STATE_FILE, VANISHED_ALONE, VANISHED_OF_NODE, with_causes};
+use kraftlog_core::internal::{STATE_FILE, VANISHED_OF_NODE, VANISHED_OF_STORE, with_causes};
 use kraftlog_core::snapshot::SnapshotRefusal;
 use kraftlog_io::IoError;
 use std::path::Path;
@@ -83,7 +83,7 @@ pub(super) fn finding(part_dir: &Path, error: OpenError) -> Result<Option<Findin
             "version 0 or 1",
             format!("version {version}"),
         ),
-        OpenError::OwnStateLost { path, exists, .. } => {
+        OpenError::StateRecordLost { path, exists, .. } => {
             let found = if exists { "other bytes" } else { "no file" };
             Finding::new(Kind::OwnStateLost, path, "the last state of a program, with a right CRC", found)
         }
@@ -108,7 +108,7 @@ pub(super) fn finding(part_dir: &Path, error: OpenError) -> Result<Option<Findin
         ),
         OpenError::LogVanished { path, marker, is_of_node, .. } => {
             let expected = format!("a log, as {} says", marker.display());
-            let remedy = Remedy::Operator(if is_of_node { VANISHED_OF_NODE } else { VANISHED_ALONE });
+            let remedy = Remedy::Operator(if is_of_node { VANISHED_OF_NODE } else { VANISHED_OF_STORE });
             Finding { remedy, ..Finding::new(Kind::LostRecords, path, expected, "no segment") }
         }
         OpenError::Config { .. }
@@ -127,8 +127,8 @@ pub(super) fn finding(part_dir: &Path, error: OpenError) -> Result<Option<Findin
         | OpenError::MigrationUnfinished { .. }
         | OpenError::NoSpace { .. }
         | OpenError::NodeIdMismatch { .. }
-        | OpenError::NotAlone { .. }
-        | OpenError::DamagedAlone { .. }
+        | OpenError::WrongKind { .. }
+        | OpenError::DamagedStore { .. }
         | OpenError::FolderLost { .. } => {
             unreachable!("none of the rules that verify calls returns this: {error}")
         }
