@@ -4,7 +4,7 @@ pub mod log_store;
 pub mod network;
 pub mod state_machine;
 
-use kraftlog::LogConfig;
+use kraftlog::raft_store::RaftStoreOptions;
 use log_store::LogStore;
 use openraft::impls::{EmptyNode, leader_id_std};
 use state_machine::{Set, StateMachine};
@@ -16,7 +16,7 @@ use std::sync::Arc;
 use tokio::net::TcpListener;
 
 openraft::declare_raft_types!(
-    /// With the standard leader id, a term has one leader. So a term and an index name an entry, as an epoch and an offset do.
+    /// With the standard leader id, a term has one leader. So a term and an index identify an entry, as in kraftlog.
     pub Types:
         D = Set,
         R = Option<String>,
@@ -36,17 +36,17 @@ pub type LogId = openraft::type_config::alias::LogIdOf<Types>;
 /// The term of a node, and whom it has voted for.
 pub type Vote = openraft::type_config::alias::VoteOf<Types>;
 
-/// Starts the node `id` on its files in `dir`, which must exist. The id of a node is its position in `addresses`.
+/// Starts the node `id` on its files in `dir`. The id of a node is its position in `addresses`.
 pub async fn start_node(
     id: u64,
     dir: &Path,
     listener: TcpListener,
     addresses: &[SocketAddr],
     raft_config: openraft::Config,
-    log_config: LogConfig,
+    store_options: &RaftStoreOptions,
 ) -> Result<Raft, Box<dyn Error>> {
-    // The log comes first, because it locks the directory.
-    let log = LogStore::open(dir, log_config).await?;
+    // The log comes first, because it creates and locks the directory.
+    let log = LogStore::open(dir, store_options).await?;
     let state = StateMachine::open(dir.join("snapshot")).await?;
     let network = network::Network(addresses.to_vec());
     let raft = Raft::new(id, Arc::new(raft_config.validate()?), network, log, state.clone()).await?;

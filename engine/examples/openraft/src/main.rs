@@ -1,6 +1,6 @@
 //! Three nodes in one process, on 127.0.0.1. Each run writes 100 keys, and finds those of the earlier runs.
 
-use kraftlog::LogConfig;
+use kraftlog::raft_store::RaftStoreOptions;
 use kraftlog_openraft::network::Client;
 use kraftlog_openraft::start_node;
 use kraftlog_openraft::state_machine::Set;
@@ -31,9 +31,8 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let mut nodes = Vec::new();
     for (id, listener) in (0..).zip(listeners) {
         let dir = dir.join(format!("node-{id}"));
-        tokio::fs::create_dir_all(&dir).await?;
         nodes.push(
-            start_node(id, &dir, listener, &addresses, config.clone(), LogConfig::for_own_records()).await?,
+            start_node(id, &dir, listener, &addresses, config.clone(), &RaftStoreOptions::default()).await?,
         );
     }
 

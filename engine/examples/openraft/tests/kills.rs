@@ -4,7 +4,7 @@
 //!
 //! A kill loses what a node has not written, but not what it has not synced. The engine's own tests cut the power.
 
-use kraftlog::{LogConfig, MetadataLog, bare_log::MetadataDir, io::BackendChoice};
+use kraftlog::{RaftStore, raft_store::RaftStoreOptions};
 use kraftlog_openraft::network::Client;
 use kraftlog_openraft::start_node;
 use kraftlog_openraft::state_machine::{Pairs, Set};
@@ -67,9 +67,9 @@ async fn node(id: u64, dir: &Path, addresses: &[SocketAddr]) -> Outcome {
         max_in_snapshot_log_to_keep: 20,
         ..Config::default()
     };
-    let mut log_config = LogConfig::for_own_records();
-    log_config.segment_bytes_max = 4096;
-    let raft = start_node(id, dir, listener.try_into()?, addresses, raft_config, log_config).await?;
+    let mut options = RaftStoreOptions::default();
+    options.segment_bytes_max = 4096;
+    let raft = start_node(id, dir, listener.try_into()?, addresses, raft_config, &options).await?;
 
     while parent_id() == test {
         raft.is_initialized().await?; // fails if the node has stopped
@@ -89,7 +89,6 @@ impl Node {
     /// The test keeps the listener, so that no other program gets the port while the node is down.
     fn new(id: usize, root: &Path, listener: TcpListener, addresses: &[SocketAddr]) -> Outcome<Node> {
         let (dir, events) = (root.join(format!("node-{id}")), root.join(format!("node-{id}.events")));
-        fs::create_dir(&dir)?;
         let mut command = Command::new(env::current_exe()?);
         command.args(["--node", &id.to_string()]).arg(dir).args(addresses.iter().map(ToString::to_string));
         command
@@ -266,8 +265,7 @@ async fn test() -> Outcome {
 
     // A kill leaves preallocated zeros, at which Kafka's DumpLogSegments stops with an error. A close removes them.
     for id in 0..3 {
-        let dir = MetadataDir::open(&root.join(format!("node-{id}")), BackendChoice::Auto).await?;
-        MetadataLog::open(dir, LogConfig::for_own_records()).await?.0.close().await?;
+        RaftStore::open(root.join(format!("node-{id}"))).await?.close().await?;
     }
 
     println!("each node has all {} acknowledged writes", acknowledged.len());

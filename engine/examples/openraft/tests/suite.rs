@@ -1,6 +1,6 @@
 //! openraft's own suites for stores, and what they leave out: a second open, and calls that overlap.
 
-use kraftlog::LogConfig;
+use kraftlog::raft_store::RaftStoreOptions;
 use kraftlog_openraft::log_store::LogStore;
 use kraftlog_openraft::state_machine::{Pairs, Set, StateMachine};
 use kraftlog_openraft::{Entry, LogId, Types, Vote};
@@ -20,7 +20,7 @@ fn set(log_id: LogId, key: &str, value: &str) -> Entry {
 }
 
 async fn open(dir: &TempDir) -> LogStore {
-    LogStore::open(dir.path(), LogConfig::for_own_records()).await.expect("the log opens")
+    LogStore::open(dir.path(), &RaftStoreOptions::default()).await.expect("the log opens")
 }
 
 struct Builder;
@@ -92,6 +92,23 @@ async fn the_next_open_finds_the_vote_the_entries_and_what_is_purged_and_committ
     drop(log);
     let state = open(&dir).await.get_log_state().await.unwrap();
     assert_eq!((state.last_purged_log_id, state.last_log_id), (Some(id(7, 100)), Some(id(7, 100))));
+}
+
+#[tokio::test]
+async fn a_log_with_an_entry_above_the_term_of_its_vote_does_not_open() {
+    for (vote, opens) in [(None, false), (Some(Vote::new(4, 1)), false), (Some(Vote::new(5, 1)), true)] {
+        let dir = TempDir::new().unwrap();
+        let mut log = open(&dir).await;
+        if let Some(vote) = &vote {
+            log.save_vote(vote).await.unwrap();
+        }
+        log.blocking_append([set(id(5, 0), "a", "1")]).await.unwrap();
+        drop(log);
+
+        let refusal = LogStore::open(dir.path(), &RaftStoreOptions::default()).await.err();
+        assert_eq!(refusal.is_none(), opens, "{vote:?}: {refusal:?}");
+        assert!(refusal.is_none_or(|error| error.to_string().contains("the vote is lost")));
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
