@@ -6,6 +6,7 @@ use crate::scram::ScramProblem;
 use crate::settings::ConfigError;
 use crate::values::error::{ErrorKind, backend_kind, io_kind, lock_kind};
 use crate::values::ids::NodeId;
+use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::lock::LockError;
@@ -135,6 +136,10 @@ pub enum FormatError {
     Backend(#[from] BackendError),
     #[error("the I/O thread of the format panicked; run the format again")]
     LaneGone,
+
+    /// A directory contains a WAL or a Raft store.
+    #[error(transparent)]
+    WrongKind(Box<OpenError>),
 }
 
 /// The problem of an invalid list of initial controllers.
@@ -184,6 +189,7 @@ impl FormatError {
             E::Identity(_)
             | E::AlreadyFormatted { .. }
             | E::DirectoryHasData { .. }
+            | E::WrongKind(_)
             | E::UnfinishedRestore { .. }
             | E::StartedWithoutFormat { .. }
             | E::EmptyMetaProperties { .. }
@@ -213,6 +219,7 @@ impl FormatError {
             E::Identity(error) => error.name(),
             E::AlreadyFormatted { .. } => "AlreadyFormatted",
             E::DirectoryHasData { .. } | E::UnfinishedRestore { .. } => "DirectoryHasData",
+            E::WrongKind(_) => "WrongKind",
             E::StartedWithoutFormat { .. } => "StartedWithoutFormat",
             E::EmptyMetaProperties { .. } => "EmptyMetaProperties",
             E::MetadataDirUnavailable { .. } | E::NoDirAvailable { .. } => "LogDirUnavailable",

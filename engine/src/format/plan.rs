@@ -10,6 +10,7 @@ use super::voters::{InitialController, kafka_order};
 use super::warning::FormatWarning;
 use crate::node::ensemble::{DirState, Ensemble, LogDir};
 use crate::node::loopback::LoopbackVoter;
+use crate::node::other_kind::store_among;
 use crate::node::{DirSurvey, LogDirError, NodeConfig, ProcessRole, survey};
 use crate::scram::ScramCredential;
 use crate::values::ids::NodeId;
@@ -115,6 +116,10 @@ impl FormatPlan {
         let config = &request.config;
         let ensemble = Ensemble::load(disk, &config.all_dirs(), config.metadata_dir()).await;
         ensemble.check_no_shortage()?;
+        if let Some(error) = store_among(disk, &ensemble).await? {
+            return Err(FormatError::WrongKind(Box::new(error)));
+        }
+
         let surveys = survey(disk, &ensemble).await?;
         options.plan(request, &ensemble, &surveys, &mut random)
     }

@@ -4,8 +4,10 @@ use crate::inspect::store_state::StoreState;
 use crate::log_state::catalog::Catalog;
 use crate::log_state::state::State;
 use crate::log_state::vote::{Forgotten, NEW_VOTER_FILE};
+use crate::recover::decide::scan_result::{ScanResult, scan_result};
+use crate::recover::decide::store_start::epoch_before;
 use crate::recover::read::dir_kind::{DirKind, dir_kind};
-use crate::recover::read::directory::{check_has_record, read_all_entries};
+use crate::recover::read::directory::{check_has_record, read_all_entries, read_dir};
 use crate::recover::read::found_dir::{FoundDir, FoundSegment};
 use crate::values::config::LogConfig;
 use crate::values::ids::{Offset, SnapshotId};
@@ -132,6 +134,41 @@ impl LogFiles {
             snapshot: state.snapshot,
             hard_state: self.hard_state(),
         })
+    }
+
+    /// As [`store`](LogFiles::store), but for a store of an earlier release it returns what the first open would record.
+    /// `kind` is that of a store. If both stores fit, the result is for a WAL.
+    ///
+    /// # Errors
+    /// Those of that open.
+    pub async fn store_of_any_release(
+        &self,
+        disk: &dyn Disk,
+        kind: &DirKind,
+    ) -> Result<StoreState, OpenError> {
+        if let Some(state) = self.store() {
+            return Ok(state);
+        }
+
+        let config = LogConfig::for_store(kind.fits[0]);
+        let found = read_dir(disk, &self.part_dir, self.found.entries.clone(), &config).await?;
+        let ScanResult { plan, inspected, gathered, .. } =
+            scan_result(disk, &self.part_dir, &config, &found).await?;
+
+        let recorded = found.state.as_ref().map_or(Offset::ZERO, |state| state.committed);
+        Ok(StoreState {
+            kind: config.kind,
+            start: plan.start,
+            start_epoch: epoch_before(plan.start, None, &inspected, &gathered.epochs),
+            committed: recorded.max(plan.latest.map_or(plan.start, |id| id.end_offset)).max(plan.start),
+            snapshot: plan.latest,
+            hard_state: self.hard_state(),
+        })
+    }
+
+    /// True if a store was discarding its whole log when it stopped, so that it needs no segment.
+    pub fn is_restarting(&self) -> bool {
+        self.found.is_restarting
     }
 
     /// The hard state of a Raft store or the state of a WAL, from any release.

@@ -2,11 +2,13 @@
 
 use crate::log_state::state::State;
 use crate::log_state::state_record::StateRecord;
+use crate::recover::decide::store_start::is_purged;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::kind::LogKind;
 use bytes::Bytes;
+use std::fmt;
 
-/// What a WAL or a Raft store keeps beside its records. It has no `Debug`, because the hard state is the application's data.
+/// What a WAL or a Raft store keeps beside its records. `Debug` hides the hard state, which is the application's data.
 #[derive(Clone, PartialEq, Eq)]
 pub struct StoreState {
     /// Which of the two it is.
@@ -24,6 +26,11 @@ pub struct StoreState {
 }
 
 impl StoreState {
+    /// False if the log still has its first record.
+    pub fn is_purged(&self) -> bool {
+        is_purged(self.start, self.start_epoch)
+    }
+
     /// The content of the record's file for a copy of the store whose log ends at `end`. The copy needs no
     /// `kraftlog.state`, and may have its batches at other positions.
     pub fn record_for_copy(&self, end: Offset) -> Vec<u8> {
@@ -38,5 +45,16 @@ impl StoreState {
             ..State::blank()
         };
         StateRecord { state, hard_state: self.hard_state.clone() }.encode(0).to_file()
+    }
+}
+
+impl fmt::Debug for StoreState {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("StoreState")
+            .field("kind", &self.kind)
+            .field("start", &self.start)
+            .field("committed", &self.committed)
+            .field("snapshot", &self.snapshot)
+            .finish_non_exhaustive()
     }
 }

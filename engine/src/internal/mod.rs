@@ -15,7 +15,6 @@ pub use crate::log_state::state_record::{STATE_RECORD_FILE, STATE_RECORD_FILE_BY
 pub use crate::log_state::vote::OLDER_COPY;
 pub use crate::node::ensemble::{JOIN_JOURNAL, META_PROPERTIES_BYTES_MAX};
 pub use crate::recover::apply::full_disk::BLOCK_BYTES;
-pub use crate::recover::decide::store_start::EMPTY_SNAPSHOT_BYTES;
 pub use crate::recover::read::found_dir::{RESTORE_MARKS, RESTORE_STAGE_DIR};
 pub use crate::recover::read::marker::LOG_MARKER;
 pub use crate::values::config::SEGMENT_BYTES_MAX;
@@ -99,6 +98,8 @@ pub use crate::quorum::follower::Follower;
 
 // WALs and Raft stores.
 pub use crate::inspect::store_state::StoreState;
+pub use crate::node::other_kind::wrong_kind;
+pub use crate::recover::decide::store_start::EMPTY_SNAPSHOT_BYTES;
 pub use crate::recover::read::dir_kind::DirKind;
 pub use crate::store::snapshot::METADATA_PREFIX;
-pub use stores::{config_for, log_of_raft_store, log_of_wal, open_raft_store, open_wal};
+pub use stores::{SPARE_FILE, config_for, log_of_raft_store, log_of_wal, open_raft_store, open_wal};

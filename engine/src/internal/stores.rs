@@ -10,6 +10,9 @@ use crate::values::kind::LogKind;
 use crate::values::outcome::open_report::OpenReport;
 use crate::wal::Wal;
 
+/// The file that reserves space for a full disk. It also tells a store of 0.2.0 from a KRaft log.
+pub const SPARE_FILE: &str = crate::files::spare::SPARE_FILE;
+
 /// The default options with which a directory of this kind is opened.
 pub fn config_for(kind: LogKind) -> LogConfig {
     if kind.is_store() { LogConfig::for_store(kind) } else { LogConfig::default() }

@@ -122,7 +122,8 @@ pub enum StartError {
     /// Another node or tool uses a directory.
     #[error(transparent)]
     Locked(#[from] LockError),
-    /// The metadata directory is in use, or its back end is not available.
+    /// The metadata directory is in use, its back end is not available, or a directory contains
+    /// [another kind of log](OpenError::WrongKind).
     #[error(transparent)]
     Dir(#[from] OpenError),
     /// A file could not be read or written.
@@ -233,6 +234,7 @@ impl StartError {
             StartError::VoterLostItsDirectoryId { .. } => "DirectoryIdMissing",
             StartError::InvalidClusterId { .. } => "InvalidClusterId",
             StartError::InvalidNodeId { .. } => "InvalidNodeId",
+            StartError::Dir(OpenError::WrongKind { .. }) => "WrongKind",
             StartError::Identity(error) => error.name(),
             StartError::MetadataDirUnavailable { cause, .. } => cause.name(),
             StartError::UnexpectedMetadataLog { .. }

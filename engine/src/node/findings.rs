@@ -2,6 +2,7 @@
 
 use super::config::{NodeConfig, ProcessRole};
 use super::ensemble::{DirState, Ensemble};
+use super::other_kind::store_among;
 use super::survey::{DirSurvey, survey};
 use crate::bootstrap::zero_checkpoint_has_voters;
 use crate::recover::decide::decision::recorded_voters;
@@ -46,6 +47,8 @@ pub struct StartFindings {
     pub(super) ensemble: Ensemble,
     /// The content of the directories that have no `meta.properties`.
     pub(super) blank: Vec<DirSurvey>,
+    /// The refusal of a directory that contains a WAL or a Raft store.
+    pub(super) wrong_kind: Option<OpenError>,
     /// A metadata log outside of the metadata directory.
     pub(super) misplaced_log: Option<PathBuf>,
     /// The directory id that the newest voter set has for this node. It is only read if the metadata directory
@@ -72,6 +75,7 @@ impl StartFindings {
             role: role(disk, config).await?,
             is_copy: !config.has_role(ProcessRole::Broker) && !config.has_role(ProcessRole::Controller),
             blank,
+            wrong_kind: store_among(disk, &ensemble).await?,
             misplaced_log: misplaced_log(disk, &ensemble).await,
             recorded_id: recorded_id(disk, &ensemble, config.node_id(), log_config).await,
             ensemble,
@@ -92,6 +96,8 @@ impl StartFindings {
             role: role_of_controller(disk, dir).await?,
             is_copy: false,
             blank: blank_dirs(disk, &ensemble).await?,
+            // A Raft store may have an identity.
+            wrong_kind: None,
             misplaced_log: None,
             recorded_id: recorded_id(disk, &ensemble, node_id, Some(LogConfig::default())).await,
             ensemble,

@@ -49,6 +49,7 @@ pub(crate) mod listeners;
 mod log_properties;
 pub(crate) mod loopback;
 pub(crate) mod mismatch;
+pub(crate) mod other_kind;
 mod own_endpoints;
 pub(crate) mod partitions;
 pub(crate) mod plan;

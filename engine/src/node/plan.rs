@@ -161,6 +161,10 @@ impl StartFindings {
 
     /// Refuses directories that are not usable, or that belong to something else than a new node.
     fn check_dirs(&self) -> Result<(), StartError> {
+        if let Some(error) = &self.wrong_kind {
+            return Err(StartError::Dir(error.clone()));
+        }
+
         let metadata_dir = self.ensemble.metadata_dir();
         if let Some(LogDir { path, state: DirState::Error(cause) }) = self.ensemble.dir(metadata_dir) {
             return Err(StartError::MetadataDirUnavailable { dir: path.clone(), cause: cause.clone() });

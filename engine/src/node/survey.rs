@@ -85,7 +85,7 @@ async fn survey_dir(disk: &dyn Disk, path: PathBuf) -> Result<DirSurvey, IoError
                 // An interrupted format leaves the zero checkpoint, so it does not count as data.
                 Name::Checkpoint { end_offset, epoch } if (end_offset, epoch) != (0, 0) => "a checkpoint",
                 Name::QuorumState => "a vote",
-                Name::Foreign if entry.name == STATE_RECORD_FILE => "a vote",
+                Name::Foreign if entry.name == STATE_RECORD_FILE => "the state of a WAL or a Raft store",
                 _ => return None,
             };
             Some((dir.join(&entry.name), what))
