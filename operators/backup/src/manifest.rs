@@ -56,6 +56,9 @@ pub(crate) struct Traces {
     pub(crate) last_batch_crc: Option<u32>,
     /// The smallest ones, so that all writers choose the same.
     pub(crate) topic_ids: Vec<String>,
+    /// Only for a WAL or a Raft store, whose state can change without a new record.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) store_state_crc: Option<u32>,
 }
 
 #[derive(Deserialize)]

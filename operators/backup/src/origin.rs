@@ -2,6 +2,8 @@
 //!
 //! Damage that `restore` would refuse does not prevent a backup if the state can be replayed to the end of the log. Examples are an empty
 //! `quorum-state`, a changed byte before the newest snapshot, and a partition that the log does not know. Such a backup is not sound.
+//!
+//! A WAL or a Raft store must be sound, because its copy would open although the original is refused.
 
 use crate::error::{BackupError, repeated};
 use crate::manifest::Traces;
@@ -9,7 +11,7 @@ use crate::progress::OnProgress;
 use crate::source::{FINDINGS_FILE, FINDINGS_MAX, Source};
 use kraftlog_core::Offset;
 use kraftlog_core::codecs::batch::BatchHeader;
-use kraftlog_core::codecs::names::{METADATA_PARTITION_DIR, QUORUM_STATE};
+use kraftlog_core::codecs::names::QUORUM_STATE;
 use kraftlog_core::codecs::uuid::Uuid;
 use kraftlog_core::internal::STATE_RECORD_FILE;
 use kraftlog_core::io::rt::block_on;
@@ -17,10 +19,11 @@ use kraftlog_core::io::{Disk, IoErrorKind};
 use kraftlog_tools::offline::{
     Directory, Excerpt, ExcerptFile, Finding, Kind, NodeReport, Target, Verdict, VerifyOptions,
 };
-use kraftlog_tools::restore::{LogCopy, OBSERVER_MARKER};
+use kraftlog_tools::restore::{CopyError, LogCopy, OBSERVER_MARKER};
 use std::collections::HashMap;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::UNIX_EPOCH;
 
 const EPOCHS_KEPT: usize = 32;
 const TOPIC_IDS_KEPT: usize = 200;
@@ -70,6 +73,11 @@ impl Origin {
         let directory =
             block_on(Directory::read(&*disk, &Target::dir(path), VerifyOptions::default(), progress))?;
 
+        let is_store = directory.report.store.is_some();
+        if is_store {
+            refuse_if_unusable(&*disk, path, &directory)?;
+        }
+
         let nothing = |what| BackupError::NothingToBackUp { dir: path.to_path_buf(), what };
         if directory.report.log.is_none() && directory.report.doubts().next().is_none() {
             return Err(nothing("metadata log"));
@@ -87,12 +95,13 @@ impl Origin {
             Some(refusal) if !is_readable || findings.is_empty() => return Err(refusal),
             other => other,
         };
-        let newest = newest?;
+        let mut newest = newest?;
+        newest.end_time_ms = newest.end_time_ms.or_else(|| time_of_store(source, &directory));
 
         let cluster_id = cluster_of(&directory.report).filter(|id| id.len() <= CLUSTER_ID_BYTES_MAX);
         let cluster_id = cluster_id.ok_or_else(|| nothing("cluster id in a meta.properties"))?.to_owned();
 
-        if newest.end == Offset::ZERO {
+        if newest.end == Offset::ZERO && !is_store {
             return Err(nothing("records"));
         }
 
@@ -103,20 +112,14 @@ impl Origin {
     /// See [`Directory::excerpt`]. The copy of an observer stays one.
     pub(crate) fn excerpt(&self, reach: Offset, adds_newest_snapshot: bool) -> Result<Excerpt, BackupError> {
         let mut excerpt = block_on(self.directory.excerpt(&*self.disk, reach, adds_newest_snapshot))?;
+        excerpt.end_time_ms = excerpt.end_time_ms.or_else(|| time_of_store(&self.source, &self.directory));
         if block_on(self.disk.stat(&self.directory.place.home.join(OBSERVER_MARKER)))?.is_some() {
             excerpt.files.insert(0, (OBSERVER_MARKER.into(), ExcerptFile::Bytes(Vec::new())));
         }
 
         // A restore refuses a vote that it cannot read, but needs none.
-        let has_found = |kind| self.directory.report.findings.iter().any(|finding| finding.kind == kind);
-        if has_found(Kind::QuorumStateInvalid) {
+        if self.directory.report.findings.iter().any(|finding| finding.kind == Kind::QuorumStateInvalid) {
             excerpt.files.retain(|(path, _)| !path.ends_with(QUORUM_STATE));
-        }
-        // With an empty file, an open refuses the copy, too. Without one, it would begin with no vote.
-        if has_found(Kind::OwnStateLost) {
-            excerpt.files.retain(|(path, _)| !path.ends_with(STATE_RECORD_FILE));
-            let path = Path::new(METADATA_PARTITION_DIR).join(STATE_RECORD_FILE);
-            excerpt.files.push((path, ExcerptFile::Bytes(Vec::new())));
         }
         if !self.findings.is_empty() {
             let text = self.findings.join("\n") + "\n";
@@ -127,6 +130,11 @@ impl Origin {
 
     pub(crate) fn batch_at(&self, offset: Offset) -> Result<Option<BatchHeader>, BackupError> {
         Ok(block_on(self.directory.batch_at(&*self.disk, offset))?)
+    }
+
+    /// `None` for a KRaft log.
+    pub(crate) fn store_state_crc(&self) -> Option<u32> {
+        self.directory.report.store.as_ref()?.state_crc()
     }
 
     pub(crate) fn topic_count(&self) -> u64 {
@@ -145,10 +153,15 @@ impl Origin {
         let starts = starts.iter().filter(|start| start.offset < self.newest.end);
         Ok(Traces {
             epochs: starts.map(|start| (start.epoch.0, start.offset.0, start.crc, start.is_first)).collect(),
-            snapshot: history.snapshot.map(|id| (id.end_offset.0, id.epoch.0)),
+            // The snapshot of a WAL without records has the epoch of its next record.
+            snapshot: history
+                .snapshot
+                .filter(|id| id.epoch <= self.newest.last_epoch)
+                .map(|id| (id.end_offset.0, id.epoch.0)),
             committed_end: self.directory.committed_end().0,
             last_batch_crc: self.batch_at(self.newest.end - 1)?.map(|header| header.crc),
             topic_ids,
+            store_state_crc: self.store_state_crc(),
         })
     }
 }
@@ -162,12 +175,26 @@ pub(crate) fn refuse_if_unusable(
         return Ok(());
     }
     let dir = path.to_path_buf();
+    if let (Some(_), Some(finding)) = (&directory.report.store, directory.report.findings.first()) {
+        return Err(BackupError::Unusable {
+            dir,
+            source: Box::new(CopyError::Unsound(Box::new(finding.clone()))),
+        });
+    }
+
     match block_on(LogCopy::of_intact(disk, path, directory)) {
         Err(cause) => Err(BackupError::Unusable { dir, source: Box::new(cause) }),
         Ok(copy) => copy
             .loss()
             .map_or(Ok(()), |loss| Err(BackupError::Incomplete { dir, finding: Box::new(loss.clone()) })),
     }
+}
+
+/// When a WAL or a Raft store has last changed its state. If it has neither a record nor a snapshot, nothing else has a time.
+fn time_of_store(source: &Source, directory: &Directory) -> Option<i64> {
+    directory.report.store.as_ref()?;
+    let record = source.local_path_of(&directory.place.part_dir.join(STATE_RECORD_FILE)).metadata().ok()?;
+    record.modified().ok()?.duration_since(UNIX_EPOCH).ok()?.as_millis().try_into().ok()
 }
 
 /// `None` if the directory lacks an identity that it needs.

@@ -110,7 +110,11 @@ impl MetadataCopy {
     /// Removes the file of an unfinished snapshot.
     pub(crate) async fn close(&mut self) -> Result<(), ObserveError> {
         self.receiver = None;
-        self.log.clone().close().await.map(drop).map_err(|cause| ObserveError::storage(cause.kind(), cause))
+        match self.log.clone().close().await {
+            // A stop can abandon an append that then meets a full disk. The next run fetches these records again.
+            Err(LogError::AppendLost(cause)) if cause.kind() == ErrorKind::Retry => Ok(()),
+            closed => closed.map(drop).map_err(|cause| ObserveError::storage(cause.kind(), cause)),
+        }
     }
 
     async fn read(&self, offset: Offset) -> Result<Event, Event> {

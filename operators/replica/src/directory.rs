@@ -7,6 +7,7 @@ use crate::config::ObserverConfig;
 use crate::error::ObserveError;
 use kraftlog_core::codecs::meta_properties::MetaProperties;
 use kraftlog_core::codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR, Name};
+use kraftlog_core::internal::wrong_kind;
 use kraftlog_core::io::access::FILE_MODE;
 use kraftlog_core::io::{
     BackendChoice, BackendError, BackendReport, Disk, IoError, IoErrorKind, Op, Rt, ThreadRt, atomic, disk,
@@ -61,7 +62,13 @@ impl Directory {
             })
             .await?;
         if !is_marked && (meta.is_some() || has_log) {
-            return Err(ObserveError::NotACopy(self.path.clone()));
+            let store = self
+                .on_disk(async |disk, dir| wrong_kind(disk, &dir.join(METADATA_PARTITION_DIR)).await)
+                .await?;
+            return Err(match store {
+                Some(cause) => ObserveError::storage(cause.kind(), cause),
+                None => ObserveError::NotACopy(self.path.clone()),
+            });
         }
         let Some(meta) = meta else { return Ok(Restarted::New(config.node_id)) };
         // The start explains a file that has no valid id.

@@ -18,8 +18,6 @@ use crate::origin::{Origin, refuse_if_unusable};
 use crate::progress::OnProgress;
 use crate::source::{Source, private_dir};
 use kraftlog_core::Offset;
-use kraftlog_core::codecs::names::METADATA_PARTITION_DIR;
-use kraftlog_core::internal::STATE_RECORD_FILE;
 use kraftlog_core::io::rt::block_on;
 use kraftlog_core::io::{Op, PortableDisk};
 use kraftlog_tools::offline::{Directory, Excerpt, Finding, Target, VerifyOptions};
@@ -113,6 +111,13 @@ impl Archive {
         &self.not_understood
     }
 
+    /// The state of a WAL or a Raft store can change without a new record. A later time then makes this the greater name.
+    pub(crate) fn order_after(&mut self, previous: &BackupName) {
+        if self.name.position() == previous.position() {
+            self.name.time_s = self.name.time_s.max(previous.time_s + 1);
+        }
+    }
+
     pub(crate) fn of(
         origin: &Origin,
         reach: Offset,
@@ -201,12 +206,6 @@ fn check(
             BackupError::Archive { source, .. } => failed(source.to_string()),
             other => other,
         })?;
-
-    // This mark of a lost vote is on purpose, and the findings of the origin have it.
-    let own_state = dir.join(METADATA_PARTITION_DIR).join(STATE_RECORD_FILE);
-    if own_state.metadata().is_ok_and(|file| file.len() == 0) {
-        std::fs::remove_file(&own_state).map_err(at(Op::Remove, &own_state))?;
-    }
 
     let disk = PortableDisk::new();
     let mut options = VerifyOptions::default();

@@ -139,7 +139,10 @@ impl Addition<'_> {
         let others = inventory.lines.iter().filter(|other| previous.is_none() && !other.backups.is_empty());
         let other_lines: Vec<String> = others.map(|other| other.name.clone()).collect();
 
-        let archive = Archive::of(origin, reach, options, progress)?;
+        let mut archive = Archive::of(origin, reach, options, progress)?;
+        if let Some(previous) = previous.as_ref().filter(|_| traces.store_state_crc.is_some()) {
+            archive.order_after(&previous.name);
+        }
         let name = archive.name().clone();
         let is_sound = archive.is_sound();
         let manifest = Manifest {
@@ -223,6 +226,7 @@ impl Addition<'_> {
         let log = &self.origin.newest;
         if name.position() != (log.last_epoch, log.end)
             || manifest.recipients != self.options.recipient_texts()
+            || manifest.traces.store_state_crc != self.origin.store_state_crc()
             || !manifest.is_sound
             || manifest.has_unknown_parts
         {

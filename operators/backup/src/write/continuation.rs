@@ -68,6 +68,13 @@ pub(super) fn continuation(
             (own.crc == crc).then_some(Continuation { evidence: Evidence::LastBatch, common_end: name.end })
         );
     }
+    // A store without records has only its state to show.
+    let has_same_state =
+        backup.traces.store_state_crc.is_some_and(|crc| Some(crc) == origin.store_state_crc());
+    if has_same_state && log.start == log.end && (log.last_epoch, log.end) == name.position() {
+        return Ok(Some(Continuation { evidence: Evidence::LastBatch, common_end: name.end }));
+    }
+
     let is_newer = (log.last_epoch, log.end) > name.position();
     let is_possible = if let Relation::Diverged(at) = relation {
         // An election replaces only recent records that are not committed.

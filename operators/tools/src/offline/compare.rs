@@ -37,7 +37,7 @@ const RESTORED: Remedy = Remedy::Operator(
     "one was restored from an older copy; to keep the records of the other, start no broker, and name it with `kraftlog restore --older-copy`",
 );
 
-/// Returns how the log of `one` is related to that of `other`; `None` if they have different cluster ids, or if one has no log.
+/// Returns how the log of `one` is related to that of `other`; `None` if they have different cluster ids, or if one has no KRaft log.
 ///
 /// # Errors
 /// Those of the disk, also if a file has changed since the reports were made.
@@ -64,7 +64,9 @@ pub(crate) fn all<'a>(
             nodes[second].add_all(finding);
             for first in 0..second {
                 let (one, other) = (&nodes[first], &nodes[second]);
-                if one.log.is_some() && other.log.is_some() && clusters(one, other).is_none() {
+                // Each Raft store writes its own batches, so equal entries have different bytes.
+                let is_kraft_log = |node: &NodeReport| node.log.is_some() && node.store.is_none();
+                if is_kraft_log(one) && is_kraft_log(other) && clusters(one, other).is_none() {
                     pairs.push(Pair { nodes: [first, second], equal: None, difference: None });
                 }
             }

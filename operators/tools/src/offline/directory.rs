@@ -71,6 +71,9 @@ impl Directory {
     /// # Errors
     /// Those of [`records`](Directory::records).
     pub async fn topics(&self, disk: &dyn Disk) -> Result<HashMap<Uuid, Option<String>>, IoError> {
+        if self.report.store.is_some() {
+            return Ok(HashMap::new());
+        }
         Chain::newest(disk, &self.report).await?.topics(disk).await
     }
 }

@@ -2,15 +2,14 @@
 
 use super::chain::Chain;
 use super::directory::Directory;
+use super::log_map::Run;
+use super::report::NodeReport;
 use super::walk::Walk;
 use kraftlog_codecs::batch::BatchHeader;
 use kraftlog_codecs::partition_metadata::PartitionMetadata;
 use kraftlog_codecs::secrets::Length;
 use kraftlog_codecs::{epochs, names};
-use kraftlog_core::internal::{
-    EMPTY_SNAPSHOT_BYTES, META_PROPERTIES_BYTES_MAX, STATE_RECORD_FILE, STATE_RECORD_FILE_BYTES_MAX,
-    checkpoint_path, epochs_from, file_changed_error,
-};
+use kraftlog_core::internal::{META_PROPERTIES_BYTES_MAX, checkpoint_path, epochs_from, file_changed_error};
 use kraftlog_core::{Epoch, Offset, SnapshotId};
 use kraftlog_io::disk::read_file;
 use kraftlog_io::{Disk, IoError};
@@ -21,7 +20,7 @@ use std::path::{Path, PathBuf};
 /// What to copy, so that the result is a sound log directory. It has no indexes, which a start builds again.
 #[derive(Debug, Clone)]
 pub struct Excerpt {
-    /// The end of its oldest snapshot, or zero.
+    /// The end of its oldest snapshot, or zero. For a WAL or a Raft store, its log start.
     pub start: Offset,
     /// The time of the last record before `start`, in milliseconds since 1970. At offset zero, that of the first record.
     pub start_time_ms: Option<i64>,
@@ -33,18 +32,13 @@ pub struct Excerpt {
     pub end_time_ms: Option<i64>,
     /// Each file with its path in the new directory.
     pub files: Vec<(PathBuf, ExcerptFile)>,
+    pub(super) lacks_state: bool,
 }
 
 impl Excerpt {
-    /// Its start, if only an empty snapshot stands for the records before it. Their program keeps its state elsewhere.
+    /// Its start, if it is a WAL or a Raft store that has purged records without a snapshot. The application may keep one elsewhere.
     pub fn lacks_state_before(&self) -> Option<Offset> {
-        let has_state = self.files.iter().any(|(path, file)| {
-            let name = path.file_name().unwrap_or_default().to_string_lossy();
-            matches!(names::Name::parse(&name), names::Name::Checkpoint { .. })
-                && matches!(file, ExcerptFile::Part(_, bytes) if bytes.end > EMPTY_SNAPSHOT_BYTES)
-        });
-        // The first entry of many Raft libraries has the index 1.
-        (!has_state && self.start > Offset(1)).then_some(self.start)
+        self.lacks_state.then_some(self.start)
     }
 }
 
@@ -110,6 +104,8 @@ impl Directory {
     /// It has one snapshot, or none if it begins at zero. `adds_newest_snapshot` adds the one from which a node starts. A log with
     /// [other records](super::NodeReport::has_other_records) always gets that one, because its program may keep more in it than the log has.
     ///
+    /// A WAL or a Raft store must be sound, and is always copied whole.
+    ///
     /// # Errors
     /// Those of the disk, also if a file has changed since it was read.
     pub async fn excerpt(
@@ -118,6 +114,10 @@ impl Directory {
         reach: Offset,
         adds_newest_snapshot: bool,
     ) -> Result<Excerpt, IoError> {
+        if let Some(store) = &self.report.store {
+            return self.excerpt_of_store(disk, store).await;
+        }
+
         let newest = Chain::newest(disk, &self.report).await?;
         let chain = self.chain_back_to(disk, reach, &newest).await?;
         let (start, base) = (chain.start(), chain.snapshot.as_ref().map(|(id, _)| *id));
@@ -129,17 +129,14 @@ impl Directory {
         let adds_newest_snapshot = adds_newest_snapshot || self.report.has_other_records;
         let mut files = Vec::new();
         for id in base.into_iter().chain(last.filter(|id| adds_newest_snapshot && Some(*id) != base)) {
-            let path = checkpoint_path(&self.report.part_dir, id);
-            let len = disk.stat(&path).await?.ok_or_else(|| file_changed_error(&path))?.len;
-            files
-                .push((names::checkpoint_name(id.end_offset.0, id.epoch.0), ExcerptFile::Part(path, 0..len)));
+            files.push(self.snapshot_file(disk, id).await?);
         }
-        files.extend(segments(disk, chain).await?);
-        files.extend(self.small_files(disk, start..end).await?);
-        let in_part_dir = |(name, file)| (Path::new(names::METADATA_PARTITION_DIR).join(name), file);
-        let identity = self.place.home.join(names::META_PROPERTIES);
-        let identity = read_file(disk, &identity, META_PROPERTIES_BYTES_MAX).await?;
-        let identity = identity.map(|bytes| (names::META_PROPERTIES.into(), ExcerptFile::Bytes(bytes)));
+        files.extend(segments(disk, start, &chain.runs).await?);
+        files.extend(epoch_files(&self.report, start..end));
+        // It is read after the log, so that it knows the epoch of the last batch.
+        let vote = read_file(disk, &self.report.part_dir.join(names::QUORUM_STATE), 1 << 20).await?;
+        files.extend(vote.map(|bytes| (names::QUORUM_STATE.to_owned(), ExcerptFile::Bytes(bytes))));
+
         let (first_batch, last_batch) =
             (self.batch_at(disk, start).await?, self.batch_at(disk, end - 1).await?);
         Ok(Excerpt {
@@ -148,8 +145,33 @@ impl Directory {
             end,
             last_epoch,
             end_time_ms: last_batch.map(|header| header.max_timestamp).or(self.time_of(last)),
-            files: identity.into_iter().chain(files.into_iter().map(in_part_dir)).collect(),
+            files: self.with_identity(disk, files).await?,
+            lacks_state: false,
         })
+    }
+
+    pub(super) async fn snapshot_file(
+        &self,
+        disk: &dyn Disk,
+        id: SnapshotId,
+    ) -> Result<(String, ExcerptFile), IoError> {
+        let path = checkpoint_path(&self.report.part_dir, id);
+        let len = disk.stat(&path).await?.ok_or_else(|| file_changed_error(&path))?.len;
+        Ok((names::checkpoint_name(id.end_offset.0, id.epoch.0), ExcerptFile::Part(path, 0..len)))
+    }
+
+    /// Puts the files into the partition directory, and adds `meta.properties` if there is one.
+    pub(super) async fn with_identity(
+        &self,
+        disk: &dyn Disk,
+        files: Vec<(String, ExcerptFile)>,
+    ) -> Result<Vec<(PathBuf, ExcerptFile)>, IoError> {
+        let identity = self.place.home.join(names::META_PROPERTIES);
+        let identity = read_file(disk, &identity, META_PROPERTIES_BYTES_MAX).await?;
+        let identity = identity.map(|bytes| (names::META_PROPERTIES.into(), ExcerptFile::Bytes(bytes)));
+
+        let in_part_dir = |(name, file)| (Path::new(names::METADATA_PARTITION_DIR).join(name), file);
+        Ok(identity.into_iter().chain(files.into_iter().map(in_part_dir)).collect())
     }
 
     /// Of the chains that end as `newest` does: the last one that begins at or before `reach`, or else the first one.
@@ -170,44 +192,32 @@ impl Directory {
     }
 
     /// The time in the snapshot of format is not that of a record.
-    fn time_of(&self, snapshot: Option<SnapshotId>) -> Option<i64> {
+    pub(super) fn time_of(&self, snapshot: Option<SnapshotId>) -> Option<i64> {
         let id = snapshot.filter(|id| id.end_offset > Offset::ZERO)?;
         let found = self.details.snapshots.iter().find(|one| one.id == id)?;
         Some(found.content.as_ref().ok()?.last_contained_log_timestamp)
     }
-
-    async fn small_files(
-        &self,
-        disk: &dyn Disk,
-        offsets: Range<Offset>,
-    ) -> Result<Vec<(String, ExcerptFile)>, IoError> {
-        let mut entries = if offsets.is_empty() { Vec::new() } else { self.report.map.epochs.clone() };
-        entries.retain(|entry| entry.start_offset < offsets.end.0);
-        // It is read after the log, so that it knows the epoch of the last batch.
-        let vote = read_file(disk, &self.report.part_dir.join(names::QUORUM_STATE), 1 << 20).await?;
-        let own_state =
-            read_file(disk, &self.report.part_dir.join(STATE_RECORD_FILE), STATE_RECORD_FILE_BYTES_MAX)
-                .await?;
-        let files = [
-            (
-                names::LEADER_EPOCH_CHECKPOINT,
-                Some(epochs::format(&epochs_from(entries, offsets.start)).into()),
-            ),
-            (names::PARTITION_METADATA, Some(PartitionMetadata::CLUSTER_METADATA.format().into())),
-            (names::QUORUM_STATE, vote),
-            (STATE_RECORD_FILE, own_state),
-        ];
-        Ok(files
-            .into_iter()
-            .filter_map(|(name, bytes)| Some((name.to_owned(), ExcerptFile::Bytes(bytes?))))
-            .collect())
-    }
 }
 
-/// The batches of a chain that its snapshot does not contain. An empty log has a segment, too.
-async fn segments(disk: &dyn Disk, chain: Chain) -> Result<Vec<(String, ExcerptFile)>, IoError> {
-    let start = chain.start();
-    let mut walk = Walk::new(disk, chain.runs.clone(), &|_| {}).await?;
+/// `leader-epoch-checkpoint` and `partition.metadata` for a log with these offsets.
+pub(super) fn epoch_files(report: &NodeReport, offsets: Range<Offset>) -> [(String, ExcerptFile); 2] {
+    let mut entries = if offsets.is_empty() { Vec::new() } else { report.map.epochs.clone() };
+    entries.retain(|entry| entry.start_offset < offsets.end.0);
+
+    [
+        (names::LEADER_EPOCH_CHECKPOINT, epochs::format(&epochs_from(entries, offsets.start)).into()),
+        (names::PARTITION_METADATA, PartitionMetadata::CLUSTER_METADATA.format().into()),
+    ]
+    .map(|(name, bytes)| (name.to_owned(), ExcerptFile::Bytes(bytes)))
+}
+
+/// The batches of `runs` that have offsets from `start` on. An empty log has a segment, too.
+pub(super) async fn segments(
+    disk: &dyn Disk,
+    start: Offset,
+    runs: &[Run],
+) -> Result<Vec<(String, ExcerptFile)>, IoError> {
+    let mut walk = Walk::new(disk, runs.to_vec(), &|_| {}).await?;
     while walk.header().is_some_and(|header| header.next_offset() <= start.0) {
         walk.advance().await?;
     }
@@ -215,7 +225,7 @@ async fn segments(disk: &dyn Disk, chain: Chain) -> Result<Vec<(String, ExcerptF
         return Ok(vec![(names::segment_name(start.0), ExcerptFile::Bytes(Vec::new()))]);
     };
     let base = batch.header().base_offset;
-    let later = chain.runs.iter().filter(|run| run.segment.0 > base).map(|run| (run.segment.0, run));
+    let later = runs.iter().filter(|run| run.segment.0 > base).map(|run| (run.segment.0, run));
     let runs = [(base, first)].into_iter().chain(later);
     Ok(runs
         .map(|(base, run)| {

@@ -309,7 +309,7 @@ kinds! {
          An only voter would begin an empty cluster, so restore it from a copy of its log:\n  \
          kraftlog restore -c CONFIG --from DIR"
     );
-    /// `kraftlog.own-state`, in which a program keeps its vote, is damaged or missing.
+    /// `kraftlog.own-state`, the state record of a WAL or a Raft store, is damaged, older than the other files, or missing.
     OwnStateLost: Corrupt, Operator(
         "this node could vote twice in one term; keep the directory, remove the node from its quorum, and add one with a new directory"
     );

@@ -63,6 +63,7 @@ pub(crate) mod request;
 pub(crate) mod run;
 mod state;
 mod state_files;
+mod store;
 pub(crate) mod survey;
 pub(crate) mod truncation;
 pub(crate) mod unknown;
@@ -83,6 +84,7 @@ pub use progress::{Progress, Task};
 pub use report::{Agreement, Comparison, LogSummary, NodeReport, Report};
 pub use request::{VerifyError, VerifyOptions};
 pub use state::{Point, State, StateError, snapshot_image, state_at, state_at_with_threads};
+pub use store::StoreSummary;
 pub use survey::{
     Authorization, BrokerSettings, CoordinatedProducer, CoordinatedTransaction, InternalTopic,
     OpenTransaction, Replica, ReplicaEpoch, ReplicaSum, ReplicaTransactions, Survey, SurveyError, SurveyPool,

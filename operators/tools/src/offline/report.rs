@@ -4,6 +4,7 @@ use super::finding::Finding;
 use super::history::{History, Relation};
 use super::kind::{Kind, Remedy, Verdict};
 use super::log_map::{LogMap, Run};
+use super::store::StoreSummary;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::internal::{Membership, UnknownPartition};
 use kraftlog_core::{Epoch, NodeId, Offset, SnapshotId};
@@ -65,6 +66,8 @@ pub struct NodeReport {
     pub voters: BTreeMap<NodeId, Option<Uuid>>,
     /// `None` if there is no metadata log.
     pub log: Option<LogSummary>,
+    /// `None` unless it is a WAL or a Raft store.
+    pub store: Option<StoreSummary>,
     /// What is wrong.
     pub findings: Vec<Finding>,
     /// What a sound directory can have, too.
@@ -169,7 +172,7 @@ impl NodeReport {
 /// A metadata log in numbers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogSummary {
-    /// Base offset of the first segment.
+    /// Base offset of the first segment. In a WAL or a Raft store, the first offset that is not purged.
     pub start: Offset,
     /// The offset after the last valid record.
     pub end: Offset,

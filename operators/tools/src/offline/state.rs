@@ -10,6 +10,7 @@ use super::load::Load;
 use super::progress::{Progress, Task};
 use super::state_files::StateFiles;
 use kraftlog_codecs::batch::Batch;
+use kraftlog_core::bare_log::OpenError;
 use kraftlog_core::internal::inspect_snapshot;
 use kraftlog_core::snapshot::SnapshotFault;
 use kraftlog_core::{Epoch, EpochEnd, Offset, SnapshotId};
@@ -87,6 +88,9 @@ pub enum StateError {
     Replay { path: PathBuf, source: ReplayError },
     #[error(transparent)]
     Io(#[from] IoError),
+    /// The files are those of a WAL or a Raft store.
+    #[error(transparent)]
+    WrongKind(Box<OpenError>),
 }
 
 /// Builds the state from a log directory, its partition directory, a folder with segments and snapshots, or one such file.

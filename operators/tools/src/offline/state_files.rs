@@ -8,11 +8,12 @@ use super::place::{Place, Target};
 use super::progress::{OnProgress, Progress, Task};
 use super::report::NodeReport;
 use super::request::{Job, VerifyOptions};
+use super::state::StateError;
 use bytes::BytesMut;
 use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batch, BatchHeader, HEADER_BYTES};
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::names::Name;
-use kraftlog_core::internal::{FoundSegment, LogFiles};
+use kraftlog_core::internal::{FoundSegment, LogFiles, wrong_kind};
 use kraftlog_core::{Epoch, Offset, SnapshotId};
 use kraftlog_io::disk::list_through_links;
 use kraftlog_io::{Disk, EntryKind, IoError, OpenHow, disk};
@@ -34,7 +35,7 @@ impl StateFiles {
         disk: &dyn Disk,
         path: &Path,
         progress: OnProgress<'_>,
-    ) -> Result<StateFiles, IoError> {
+    ) -> Result<StateFiles, StateError> {
         let mut listed = Listed::default();
         let file = disk.stat(path).await?.filter(|entry| entry.kind != EntryKind::Dir);
         let named = if file.is_some() { disk::parent(path) } else { path.to_path_buf() };
@@ -43,6 +44,10 @@ impl StateFiles {
         } else {
             Place::of(disk, &Target::dir(path)).await?
         };
+        if let Some(error) = wrong_kind(disk, &place.part_dir).await? {
+            return Err(StateError::WrongKind(Box::new(error)));
+        }
+
         let dir = if place.has_log(disk).await? { place.part_dir.clone() } else { named };
         match &file {
             Some(file) => listed.add_only_file(disk, path, file.len).await?,

@@ -2,6 +2,7 @@
 
 use crate::offline::VerifyError;
 use kraftlog_core::ErrorKind;
+use kraftlog_core::bare_log::OpenError;
 use kraftlog_core::internal::io_kind;
 use kraftlog_io::{IoError, LockError};
 use std::path::PathBuf;
@@ -42,6 +43,9 @@ pub enum RepairError {
         "the cluster id {id:?} cannot be used, because {reason}; check the id, and which disk is mounted"
     )]
     WrongClusterId { id: String, reason: String },
+    /// The directory, or a copy, contains a WAL or a Raft store.
+    #[error(transparent)]
+    WrongKind(Box<OpenError>),
 }
 
 impl RepairError {
@@ -73,6 +77,7 @@ impl RepairError {
             RepairError::NodeHasRun { .. } => "NodeHasRun",
             RepairError::KeptInvalid { .. } => "KeptInvalid",
             RepairError::WrongClusterId { .. } => "WrongClusterId",
+            RepairError::WrongKind(_) => "WrongKind",
         }
     }
 }

@@ -17,6 +17,7 @@ use crate::offline::request::Job;
 use crate::offline::run::verify;
 use crate::offline::{Finding, Kind, NodeReport, Progress, Remedy, Target, Verdict, VerifyOptions};
 use crate::plan_id::PlanId;
+use kraftlog_core::internal::wrong_kind;
 use kraftlog_io::{Disk, IoError, Rt};
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -78,6 +79,7 @@ impl RepairPlan {
     ) -> Result<RepairPlan, RepairError> {
         let store = Store::new(disk, Place::of(disk, target).await?, options.keep_in.as_deref()).await?;
         let (place, transfer, view) = (&store.place, Transfer { disk, progress }, View::new(disk));
+        refuse_store(disk, &place.part_dir).await?;
         place.refuse_if_locked(disk)?;
         let files = node_files(transfer, &view, place).await?;
         let mut planner =
@@ -178,6 +180,10 @@ impl fmt::Debug for RepairPlan {
     }
 }
 
+async fn refuse_store(disk: &dyn Disk, part_dir: &Path) -> Result<(), RepairError> {
+    wrong_kind(disk, part_dir).await?.map_or(Ok(()), |error| Err(RepairError::WrongKind(Box::new(error))))
+}
+
 fn is_possible(before: &NodeReport, after: &NodeReport) -> bool {
     let can_remain = |finding: &Finding| is_advice(finding) || finding.is_left_by_repair();
     let has_work = !before.findings.iter().all(can_remain);
@@ -214,6 +220,7 @@ impl Planner<'_> {
     async fn add_copy(&mut self, node: &NodeReport, path: &Path) -> Result<(), RepairError> {
         let (disk, targets) = (self.view.disk, [Target::dir(path)]);
         let part_dir = Place::of(disk, &targets[0]).await?.part_dir;
+        refuse_store(disk, &part_dir).await?;
         if real_path(&part_dir) == real_path(&self.place.part_dir) {
             return Err(RepairError::WrongCopy {
                 path: path.to_path_buf(),

@@ -109,8 +109,14 @@ impl LogCopy {
 
     /// Reads a copy, and compares its newest record with a limit. One that cannot be used is too old. `now` is the time since 1970.
     pub async fn age(disk: &dyn Disk, path: &Path, age_max: Duration, now: Duration) -> Age {
-        let read = async { LogCopy::of_intact(disk, path, &read_directory(disk, path).await?).await };
-        let newest_ms = read.await.ok().and_then(|copy| copy.newest_record_ms);
+        let read = async {
+            let directory = read_directory(disk, path).await?;
+            if directory.report.store.is_some() {
+                return Ok(directory.excerpt(disk, Offset::ZERO, false).await?.end_time_ms);
+            }
+            LogCopy::of_intact(disk, path, &directory).await.map(|copy| copy.newest_record_ms)
+        };
+        let newest_ms = read.await.ok().flatten();
         Age::new(newest_ms, age_max, now)
     }
 
@@ -369,7 +375,7 @@ pub(super) fn is_passed_by_replay(finding: &Finding) -> bool {
 fn refuse_if_not_continued(Directory { report, details, .. }: &Directory) -> Result<(), CopyError> {
     // A log without any record may as well be that of a node.
     let is_empty = report.log.as_ref().is_none_or(|log| log.end == Offset::ZERO);
-    if let Some(note) = details.own_records.as_ref().filter(|_| !is_empty) {
+    if let Some(note) = details.own_records.as_ref().filter(|_| !is_empty || report.store.is_some()) {
         return Err(CopyError::NotUnderstood(Box::new(note.clone())));
     }
     let newer_quorum = report.not_understood().find(|limit| limit.kind == Kind::UnsupportedKRaftVersion);

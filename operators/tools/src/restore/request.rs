@@ -109,6 +109,8 @@ impl RestoreRequest {
         from: &[PathBuf],
         machine_name: String,
     ) -> Result<RestoreRequest, RestoreError> {
+        super::target::refuse_store(disk, &config).await?;
+
         let own = &config.metadata_dir().to_path_buf();
         let mut request = RestoreRequest {
             config,

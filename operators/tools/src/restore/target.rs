@@ -5,10 +5,16 @@ use super::error::RestoreError;
 use super::install;
 use kraftlog_codecs::meta_properties::MetaProperties;
 use kraftlog_codecs::names;
-use kraftlog_core::internal::{DirState, Ensemble, RESTORE_STAGE_DIR};
+use kraftlog_core::internal::{DirState, Ensemble, RESTORE_STAGE_DIR, wrong_kind};
 use kraftlog_core::node::NodeConfig;
 use kraftlog_io::{Disk, EntryKind};
 use std::path::Path;
+
+/// Refuses a node whose metadata directory contains a WAL or a Raft store.
+pub(super) async fn refuse_store(disk: &dyn Disk, config: &NodeConfig) -> Result<(), RestoreError> {
+    let error = wrong_kind(disk, &config.metadata_dir().join(names::METADATA_PARTITION_DIR)).await?;
+    error.map_or(Ok(()), |error| Err(RestoreError::Dir(error)))
+}
 
 /// The identity in the metadata directory, if it belongs to this node. Any other directory must be empty.
 pub(super) async fn target(

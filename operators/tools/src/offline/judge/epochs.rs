@@ -42,6 +42,8 @@ impl Seen {
 pub(super) struct EpochCheck<'a> {
     part_dir: &'a Path,
     found: &'a LogFiles,
+    /// A store has neither leader changes nor a vote, so the scan of the engine has asked its only witness.
+    is_store: bool,
     pub(super) last: Option<Seen>,
     /// The last batch is suspect unless the next one has its epoch, and is no leader change.
     is_unconfirmed: bool,
@@ -50,13 +52,13 @@ pub(super) struct EpochCheck<'a> {
 }
 
 impl<'a> EpochCheck<'a> {
-    pub(super) fn new(part_dir: &'a Path, found: &'a LogFiles) -> EpochCheck<'a> {
-        EpochCheck { part_dir, found, last: None, is_unconfirmed: false, suspect: None }
+    pub(super) fn new(part_dir: &'a Path, found: &'a LogFiles, is_store: bool) -> EpochCheck<'a> {
+        EpochCheck { part_dir, found, is_store, last: None, is_unconfirmed: false, suspect: None }
     }
 
     pub(super) fn add(&mut self, batch: Seen) {
         let continues = self.last.as_ref().map(|last| last.header.leader_epoch == batch.header.leader_epoch);
-        if continues == Some(true) && !batch.has_leader_change {
+        if self.is_store || (continues == Some(true) && !batch.has_leader_change) {
             self.is_unconfirmed = false;
         } else {
             let before = self.last;

@@ -1,4 +1,4 @@
-//! The one judgement of a directory. `node` has the order of the checks.
+//! The one judgement of a directory. `node` has the order of the checks, and `store` has those of a WAL or a Raft store.
 //!
 //! The rules for torn writes, lost records, and needed snapshots are those of recovery, for a voter. Recovery stops at the first
 //! damage and trusts hints; these checks do neither.
@@ -29,4 +29,5 @@ mod refusal;
 mod same_state;
 pub(crate) mod segments;
 pub(super) mod snapshots;
+mod store;
 mod voters;

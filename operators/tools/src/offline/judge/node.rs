@@ -5,7 +5,8 @@ use super::records::Records;
 use super::segments::Log;
 use super::snapshots::Snapshots;
 use super::{
-    epochs, identity, listing, log_end, no_log, other_records, program, refusal, segments, snapshots, voters,
+    epochs, identity, listing, log_end, no_log, other_records, program, refusal, segments, snapshots, store,
+    voters,
 };
 use crate::offline::finding::Finding;
 use crate::offline::history::History;
@@ -17,7 +18,7 @@ use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::names::Name;
 use kraftlog_codecs::quorum::QuorumState;
 use kraftlog_core::bare_log::OpenError;
-use kraftlog_core::internal::{Inspected, LogFiles, check_static_voters};
+use kraftlog_core::internal::{DirKind, Inspected, LogFiles, check_static_voters};
 use kraftlog_core::node::NodeConfig;
 use kraftlog_core::{Epoch, ErrorKind, LogConfig, Offset, SnapshotId, VoterSet};
 use kraftlog_io::disk::BoxFuture;
@@ -34,7 +35,7 @@ pub(crate) struct Details {
     pub(crate) unusable: Option<OpenError>,
     /// Why this build cannot continue the log, although its bytes are intact: a newer kind of quorum, or a migration from ZooKeeper.
     pub(crate) cannot_continue: Option<OpenError>,
-    /// The note which says that the log is a program's, with records of its own.
+    /// The finding or note which says that the log is a program's, with records of its own.
     pub(crate) own_records: Option<Finding>,
     /// Why recovery refuses the first damage in the log, or a snapshot that it needs.
     pub(crate) damage: Option<OpenError>,
@@ -49,7 +50,7 @@ pub(crate) struct Details {
     pub(crate) snapshots: Vec<Inspected>,
     /// See [`log_files`]. They were listed before they were read.
     pub(crate) files: Vec<(String, u64)>,
-    is_bootstrapped: bool,
+    pub(super) is_bootstrapped: bool,
 }
 
 pub(crate) async fn check(job: Job<'_>) -> Result<NodeReport, IoError> {
@@ -74,6 +75,12 @@ pub(crate) fn read(job: Job<'_>) -> BoxFuture<'_, Result<(NodeReport, Details), 
             config.cluster_id = report.cluster_id.clone();
             match LogFiles::read(disk, &place.part_dir, &config).await {
                 Ok((found, refusals)) => {
+                    let kind = found.kind(disk, &config).await?;
+                    if kind.is_store() {
+                        let details = store::check(job, &found, kind, refusals, &mut report).await?;
+                        return Ok((report, details));
+                    }
+
                     let is_newer = |error: &&OpenError| error.kind() == ErrorKind::Unsupported;
                     let newer = refusals.iter().find(is_newer).cloned();
                     let unusable = refusals.iter().find(|error| !is_newer(error)).cloned();
@@ -81,7 +88,7 @@ pub(crate) fn read(job: Job<'_>) -> BoxFuture<'_, Result<(NodeReport, Details), 
                         report.add_all(refusal::finding(&place.part_dir, error)?);
                     }
                     listing::check_partition(job, &found, &config, &mut report).await?;
-                    details = check_log(job, &found, &config, &mut report).await?;
+                    details = check_log(job, &found, &kind, &config, &mut report).await?;
                     details.cannot_continue = newer.or(details.cannot_continue);
                     (details.unusable, details.files) = (unusable, log_files(found.entries()));
                 }
@@ -91,6 +98,9 @@ pub(crate) fn read(job: Job<'_>) -> BoxFuture<'_, Result<(NodeReport, Details), 
                     report.findings = Vec::from_iter(refusal::finding(&place.part_dir, error)?);
                 }
             }
+        } else if let Some((found, kind)) = vanished_store(job).await {
+            let details = store::check(job, &found, kind, Vec::new(), &mut report).await?;
+            return Ok((report, details));
         }
         listing::check_home(job, details.is_bootstrapped, &mut report).await?;
         no_log::check(job, &mut report).await?;
@@ -102,6 +112,13 @@ pub(crate) fn read(job: Job<'_>) -> BoxFuture<'_, Result<(NodeReport, Details), 
         }
         Ok((report, details))
     })
+}
+
+/// The marker beside a missing partition directory still names the kind of a store.
+async fn vanished_store(job: Job<'_>) -> Option<(LogFiles, DirKind)> {
+    let found = LogFiles::of_segments(&job.place.part_dir, Vec::new());
+    let kind = found.kind(job.disk, &LogConfig::default()).await.ok()?;
+    kind.is_store().then_some((found, kind))
 }
 
 /// A finding says that a repair loses nothing only if the repair is possible, and if no record may be missing.
@@ -141,23 +158,20 @@ pub(crate) fn log_files(entries: &[Entry]) -> Vec<(String, u64)> {
 async fn check_log(
     job: Job<'_>,
     found: &LogFiles,
+    kind: &DirKind,
     config: &LogConfig,
     report: &mut NodeReport,
 ) -> Result<Details, IoError> {
     let part_dir = &job.place.part_dir;
-    let lengths = found
-        .segments()
-        .iter()
-        .map(|segment| segment.len)
-        .chain(found.snapshots().known().map(|(_, len)| len));
-    let bytes = lengths.fold(0, u64::saturating_add);
-    (job.progress)(Progress::Begin(Task::Read, bytes));
-    let (mut log, mut read) = read_files(job, found, report).await?;
+    let (mut log, mut read, bytes) = read_files(job, found, report).await?;
     let newer_quorum = log.records.newer_quorum().or(read.records.newer_quorum());
     log.records.add_snapshots(std::mem::take(&mut read.records));
     let is_of_node = report.cluster_id.is_some() || found.vote().is_some();
     report.has_other_records = log.records.are_of_other_program(is_of_node);
-    let own_records = program::judge(job, found, &mut log.records, &mut read, report).await?;
+    let own_records = program::judge(job, found, kind, &mut log.records, &mut read, report).await?;
+    if own_records.is_none() {
+        read.reject_empty(part_dir, found, report);
+    }
 
     let Snapshots { inspected: snapshots, misplaced, .. } = read;
     let cannot_continue = newer_quorum.or(log.records.migration_refusal());
@@ -216,12 +230,17 @@ async fn check_log(
     })
 }
 
-/// Reads all segments and snapshots.
-async fn read_files(
+/// Reads all segments and snapshots. Also returns their size.
+pub(super) async fn read_files(
     job: Job<'_>,
     found: &LogFiles,
     report: &mut NodeReport,
-) -> Result<(Log, Snapshots), IoError> {
+) -> Result<(Log, Snapshots, u64), IoError> {
+    let of_segments = found.segments().iter().map(|segment| segment.len);
+    let lengths = of_segments.chain(snapshots::in_use(found).into_iter().map(|(_, len)| len));
+    let bytes = lengths.fold(0, u64::saturating_add);
+    (job.progress)(Progress::Begin(Task::Read, bytes));
+
     let of_snapshots = Records::new(report);
     let read_snapshots = || snapshots::read_all(job, found, of_snapshots.clone());
     let both = job.options.two_threads.then(|| {
@@ -233,8 +252,8 @@ async fn read_files(
         })
     });
     Ok(match both.flatten() {
-        Some((log, snapshots)) => (log?, snapshots?),
-        None => (segments::read(job, found, report).await?, read_snapshots().await?),
+        Some((log, snapshots)) => (log?, snapshots?, bytes),
+        None => (segments::read(job, found, report).await?, read_snapshots().await?, bytes),
     })
 }
 
@@ -249,7 +268,7 @@ fn join<T>(thread: ScopedJoinHandle<'_, T>) -> T {
     thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
-fn summarize(
+pub(super) fn summarize(
     found: &LogFiles,
     log: &Log,
     replacement: Option<SnapshotId>,

@@ -1,6 +1,6 @@
 //! Recognizes a log whose records are not Kafka's, and gives their findings next steps that fit.
 //!
-//! A program can keep any bytes in a log (`LogConfig::for_own_records`), and no file must say so. The sign is that the
+//! Without `LogConfig::check_records`, a KRaft log can have any bytes, and no file says so. The sign is that the
 //! checksums are right, that most records cannot be read, and that no record sets a metadata.version. A few bad records in
 //! the log of a cluster never look like this.
 //!

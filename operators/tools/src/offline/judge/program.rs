@@ -1,4 +1,5 @@
-//! Recognizes the log of a program other than Kafka: no KRaft node is expected, and none has left traces.
+//! Recognizes the log of a program other than Kafka where the engine sees no store: no KRaft node is expected, and none has left
+//! traces. That is a bare log without `check_records`, or a backup that 0.2.0 made of a store without a hard state.
 //!
 //! The rules of an open judge its bytes. What an open does not ask for is a note.
 
@@ -12,7 +13,7 @@ use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
 use kraftlog_codecs::names;
 use kraftlog_core::Offset;
-use kraftlog_core::internal::LogFiles;
+use kraftlog_core::internal::{DirKind, LogFiles};
 use kraftlog_io::IoError;
 
 const OF_PROGRAM: &str = "the records are not Kafka's, so only that program can check what they say. To get the directory back from \
@@ -23,11 +24,12 @@ const OF_PROGRAM: &str = "the records are not Kafka's, so only that program can 
 pub(super) async fn judge(
     job: Job<'_>,
     found: &LogFiles,
+    kind: &DirKind,
     records: &mut Records,
     snapshots: &mut Snapshots,
     report: &mut NodeReport,
 ) -> Result<Option<Finding>, IoError> {
-    if !is_of_program(job, found, records, snapshots, report).await? {
+    if !is_of_program(job, found, kind, records, snapshots, report).await? {
         snapshots.report(job, false, report);
         return Ok(None);
     }
@@ -50,6 +52,7 @@ pub(super) async fn judge(
 async fn is_of_program(
     job: Job<'_>,
     found: &LogFiles,
+    kind: &DirKind,
     records: &Records,
     snapshots: &Snapshots,
     report: &NodeReport,
@@ -58,13 +61,11 @@ async fn is_of_program(
     if place.config.is_some() {
         return Ok(false);
     }
-    if found.vote().is_none() && found.hard_state().is_some() {
-        return Ok(true);
-    }
 
     // Each snapshot of a cluster has records. And kraftlog opens the log of a node only after it has an identity.
-    let is_bare = report.cluster_id.is_none() && found.vote().is_none() && found.current_state().is_some();
-    let is_empty_log = records.are_none() && (is_bare || snapshots.has_complete_one());
+    let is_bare = report.cluster_id.is_none() && found.current_state().is_some();
+    let is_purged_store = !kind.is_stored && snapshots.has_complete_one();
+    let is_empty_log = records.are_none() && found.vote().is_none() && (is_bare || is_purged_store);
     let has_zero_checkpoint = found.snapshots().known().any(|(id, _)| id.end_offset == Offset::ZERO);
 
     Ok((report.has_other_records || is_empty_log)

@@ -40,6 +40,8 @@ pub(super) struct Located<T> {
 pub(super) struct Records {
     cluster_id: Option<String>,
     node_id: Option<NodeId>,
+    /// They belong to a store, so their values are not decoded.
+    are_opaque: bool,
     /// The first one of each kind since the caller has taken them.
     pub(super) findings: Vec<Finding>,
     /// Those of the log.
@@ -67,7 +69,12 @@ pub(super) struct Records {
 
 impl Records {
     pub(super) fn new(report: &NodeReport) -> Records {
-        Records { cluster_id: report.cluster_id.clone(), node_id: report.node_id, ..Records::default() }
+        Records {
+            cluster_id: report.cluster_id.clone(),
+            node_id: report.node_id,
+            are_opaque: report.store.is_some(),
+            ..Records::default()
+        }
     }
 
     /// Returns true if the batch has a leader change.
@@ -75,6 +82,8 @@ impl Records {
         let checked = batch.with_decompressed(|batch| {
             if batch.header().is_control() {
                 self.check_control(source, batch)
+            } else if self.are_opaque {
+                batch.records()?.try_for_each(|record| record.map(drop)).map(|()| false)
             } else {
                 self.check_data(source, batch).map(|()| false)
             }
@@ -83,11 +92,8 @@ impl Records {
             self.tally.bad_batches += 1;
             self.undecodable.get_or_insert_with(|| source.locate(batch.header().base_offset, cause));
             let kind = if source.snapshot.is_some() { Kind::SnapshotInvalid } else { Kind::BadRecord };
-            self.add(
-                source,
-                batch.header().base_offset,
-                Finding::new(kind, source.path, RECORDS_OF_KRAFT, cause),
-            );
+            let expected = if self.are_opaque { "a batch of records" } else { RECORDS_OF_KRAFT };
+            self.add(source, batch.header().base_offset, Finding::new(kind, source.path, expected, cause));
             false
         })
     }

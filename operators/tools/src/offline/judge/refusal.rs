@@ -3,6 +3,7 @@
 use super::identity::other_cluster;
 use crate::offline::finding::{Finding, Fix};
 use crate::offline::kind::{Kind, Remedy};
+use kraftlog_codecs::names;
 use kraftlog_codecs::partition_metadata::PartitionMetadata;
 use kraftlog_codecs::quorum::{QuorumStateError, QuorumStateFault};
 use kraftlog_codecs::uuid::Uuid;
@@ -58,6 +59,16 @@ pub(super) fn finding(part_dir: &Path, error: OpenError) -> Result<Option<Findin
                 format!("a snapshot that ends between the log start {log_start} and the log end {log_end}");
             Finding::new(Kind::MissingSnapshot, part_dir, expected, other_snapshots(newest, deleted))
         }
+        OpenError::Snapshot(SnapshotRefusal::MissingStart { log_start, first_base }) => {
+            let path = part_dir.join(names::segment_name(first_base.0));
+            let expected = format!("an earlier segment with the log start {log_start}");
+            Finding::new(
+                Kind::SegmentGap,
+                path,
+                expected,
+                format!("a log that begins at offset {first_base}"),
+            )
+        }
         OpenError::RestoreInterrupted { path } => {
             Finding::new(Kind::Interrupted, path, "no such file", "a `kraftlog restore` that has not ended")
         }
@@ -84,8 +95,8 @@ pub(super) fn finding(part_dir: &Path, error: OpenError) -> Result<Option<Findin
             format!("version {version}"),
         ),
         OpenError::StateRecordLost { path, exists, .. } => {
-            let found = if exists { "other bytes" } else { "no file" };
-            Finding::new(Kind::OwnStateLost, path, "the last state of a program, with a right CRC", found)
+            let found = if exists { "a damaged or older one" } else { "no file" };
+            Finding::new(Kind::OwnStateLost, path, "the newest state record", found)
         }
         OpenError::VoterSetMismatch { path, recorded, configured } => {
             let (added, removed) = (&configured - &recorded, &recorded - &configured);

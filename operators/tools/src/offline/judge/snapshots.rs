@@ -10,10 +10,11 @@ use crate::offline::progress::Progress;
 use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
 use kraftlog_core::internal::{
-    Inspected, LogExtent, LogFiles, checkpoint_path, epoch_at, is_in_place, is_redundant, with_causes,
+    Inspected, LogExtent, LogFiles, SPARE_FILE, checkpoint_path, epoch_at, is_in_place, is_redundant,
+    with_causes,
 };
 use kraftlog_core::snapshot::{SnapshotFault, read_batches};
-use kraftlog_core::{Epoch, SnapshotId, VoterSet};
+use kraftlog_core::{Epoch, Offset, SnapshotId, VoterSet};
 use kraftlog_io::IoError;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -25,6 +26,8 @@ pub(super) struct Snapshots {
     pub(super) sound: Vec<SnapshotId>,
     /// Those whose batches have other offsets or epochs than Kafka gives them.
     pub(super) misplaced: Vec<Misplaced>,
+    /// Those without a data record.
+    empty: Vec<SnapshotId>,
     pub(super) findings: Vec<Finding>,
     pub(super) records: Records,
 }
@@ -49,6 +52,29 @@ impl Snapshots {
         self.sound = self.inspected.iter().filter(|one| one.content.is_ok()).map(|one| one.id).collect();
     }
 
+    /// Rejects the empty snapshots of a KRaft node: each state of a cluster has records. 0.2.0 wrote such a snapshot, and a spare
+    /// file, if an application opened the directory of a node by mistake and purged its log.
+    pub(super) fn reject_empty(&self, part_dir: &Path, found: &LogFiles, report: &mut NodeReport) {
+        let has_spare = found.entries().iter().any(|entry| entry.name == SPARE_FILE);
+        if report.has_other_records || (report.cluster_id.is_none() && !has_spare) {
+            return;
+        }
+
+        for id in self.empty.iter().filter(|id| id.end_offset > Offset::ZERO) {
+            if report.map.snapshots.contains(id) {
+                let expected = format!("the metadata before offset {}", id.end_offset);
+                let finding = Finding::new(
+                    Kind::SnapshotContent,
+                    checkpoint_path(part_dir, *id),
+                    expected,
+                    "no records",
+                );
+                let cause = Some("an application has opened this directory as its own log, and purged it");
+                reject(report, *id, Finding { cause, ..finding });
+            }
+        }
+    }
+
     /// Adds the findings or notes about [`misplaced`](Snapshots::misplaced), and the others. Sets the snapshots of the report.
     pub(super) fn report(&mut self, job: Job<'_>, is_of_program: bool, report: &mut NodeReport) {
         report.map.snapshots = std::mem::take(&mut self.sound);
@@ -65,19 +91,28 @@ impl Snapshots {
     }
 }
 
+/// The snapshots with their lengths. A store uses only the one that its state record names.
+pub(super) fn in_use(found: &LogFiles) -> Vec<(SnapshotId, u64)> {
+    let store = found.store();
+    let is_used = |id| store.as_ref().is_none_or(|store| store.snapshot == Some(id));
+    found.snapshots().known().filter(|(id, _)| is_used(*id)).collect()
+}
+
 /// One file is open at a time.
 pub(super) async fn read_all(job: Job<'_>, found: &LogFiles, records: Records) -> Result<Snapshots, IoError> {
     let mut all = Snapshots {
         inspected: Vec::new(),
         sound: Vec::new(),
         misplaced: Vec::new(),
+        empty: Vec::new(),
         findings: Vec::new(),
         records,
     };
     let records = &mut all.records;
-    for (id, len) in Vec::from_iter(found.snapshots().known()) {
+    for (id, len) in in_use(found) {
         let path = &checkpoint_path(&job.place.part_dir, id);
         let (mut next, mut misplaced, mut has_no_epochs) = (0, None, id.epoch != Epoch::ZERO);
+        let mut is_empty = true;
         let read = read_batches(job.disk, path, |position, batch| {
             (job.progress)(Progress::Bytes(batch.bytes().len() as u64));
             records.check(Source { path, position, snapshot: Some(id.end_offset) }, batch);
@@ -89,6 +124,7 @@ pub(super) async fn read_all(job: Job<'_>, found: &LogFiles, records: Records) -
                     Some(Finding::new(Kind::SnapshotInvalid, path, expected, found).at(position, None));
             }
             next = batch.header().next_offset();
+            is_empty &= batch.header().is_control();
             has_no_epochs &= batch.header().leader_epoch == 0;
         });
         let content = content_of(read.await)?;
@@ -103,6 +139,7 @@ pub(super) async fn read_all(job: Job<'_>, found: &LogFiles, records: Records) -
                 records.forget_migration_before(id.end_offset);
             }
         }
+        all.empty.extend(is_empty.then_some(id));
         all.findings.extend(findings);
         all.inspected.push(Inspected { id, len, content });
     }

@@ -144,6 +144,8 @@ impl BrokerJoin {
         restored: &Path,
         progress: &(dyn Fn(Progress) + Sync),
     ) -> Result<BrokerJoin, RestoreError> {
+        crate::restore::target::refuse_store(disk, config).await?;
+
         let Some(instructions) = Instructions::find(disk, restored, config.node_id().0).await? else {
             let dir = restored.to_path_buf();
             return Err(match FitSummary::read(disk, restored).await? {
