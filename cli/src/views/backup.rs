@@ -133,10 +133,10 @@ pub(crate) fn archive_warnings(archive: &Archive) -> Vec<String> {
     all
 }
 
-/// For the log of a program that has freed its records.
+/// For a WAL or a Raft store that has purged records without a snapshot.
 fn state_warning(start: Offset) -> String {
     format!(
-        "the state before offset {start} is not in this backup. If the program keeps a snapshot outside of its log, save that, too"
+        "the state before offset {start} is not in this backup. If the application keeps a snapshot outside of its log, save that, too"
     )
 }
 

@@ -27,6 +27,9 @@ pub(crate) fn of_repair(error: RepairError) -> Failure {
         RepairError::IdentityUnknown { .. } => {
             refusal("nothing was changed; the options are -c FILE, and --cluster-id ID or --from COPY")
         }
+        RepairError::WrongKind(_) => {
+            refusal("no repair changes it; `kraftlog verify` checks it, and says what helps")
+        }
         _ => refusal("nothing was changed"),
     }
 }

@@ -4,6 +4,7 @@ use crate::base::exit::Failure;
 use crate::base::output::Output;
 use crate::base::quoting::printable;
 use crate::views::sentences::values::Name;
+use crate::views::store::StoreStateView;
 use indicatif::HumanBytes;
 use kraftlog_tools::verify::{Finding, NodeReport, Remedy};
 use serde::Serialize;
@@ -22,6 +23,8 @@ pub(crate) struct NodeView {
     directory_id: Option<String>,
     is_voter: Option<bool>,
     log: Option<LogView>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    store: Option<StoreStateView>,
     findings: Vec<FindingView>,
     notes: Vec<FindingView>,
 }
@@ -71,6 +74,7 @@ impl NodeView {
             directory_id: node.directory_id.map(|id| id.to_string()),
             is_voter: node.is_voter(),
             log,
+            store: StoreStateView::of(node),
             findings: node.findings.iter().map(FindingView::of).collect(),
             notes: node.notes.iter().map(FindingView::of).collect(),
         }
@@ -100,6 +104,9 @@ pub(crate) fn line(out: &mut Output, text: impl Display) -> Result<(), Failure> 
 
 pub(crate) fn print_summary(out: &mut Output, node: &NodeReport) -> Result<(), Failure> {
     line(out, format_args!("{}: {}", node.path.display(), node.verdict()))?;
+    if let Some(store) = &node.store {
+        out.line(format_args!("  a {store}"))?;
+    }
     if let (Some(id), Some(cluster)) = (node.node_id, &node.cluster_id) {
         let role =
             node.is_voter().map_or("", |is_voter| if is_voter { ", a voter" } else { ", not a voter" });

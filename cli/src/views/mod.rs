@@ -9,3 +9,4 @@ pub(crate) mod log_dir;
 pub(crate) mod report_file;
 pub(crate) mod sentences;
 pub(crate) mod state;
+pub(crate) mod store;

@@ -5,6 +5,8 @@
 #![allow(clippy::unwrap_used, reason = "a test stops at the first error")]
 #![allow(clippy::disallowed_methods, reason = "tests prepare files without the engine")]
 
+#[cfg(feature = "observe")]
+mod stores;
 mod support;
 mod system_calls;
 
@@ -50,8 +52,6 @@ mod one_verdict;
 mod open_after_loss;
 mod other_nodes;
 mod other_records;
-#[cfg(feature = "observe")]
-mod own_consensus;
 #[cfg(all(feature = "observe", target_os = "linux"))]
 mod released_output;
 mod renamed_files;

@@ -39,6 +39,15 @@ pub(crate) fn names<'a>(report: &'a Value, list: &str) -> Vec<&'a str> {
         .collect()
 }
 
+/// The names of the findings of `verify` with these arguments.
+#[track_caller]
+pub(crate) fn findings(place: &Place, args: &[&str]) -> Vec<String> {
+    let (code, report) = unchanged_json(place, &[&["verify"], args].concat());
+    let findings = Vec::from_iter(names(&report, "findings").into_iter().map(str::to_owned));
+    assert_eq!(code, i32::from(!findings.is_empty()), "{report:#}");
+    findings
+}
+
 fn quorum(nodes: &[&str]) -> Place {
     let place = Place::empty();
     nodes.iter().for_each(|node| place.unpack(&format!("quorum-4.4.0/{node}"), node));

@@ -6,6 +6,7 @@ use super::options::Records;
 use super::path::DumpPath;
 use super::printer::Printer;
 use super::source::{Source, Step};
+use super::store::StoreFile;
 use super::{json, text};
 use crate::base::exit::{Failure, io_failure};
 use crate::base::secrets::Secrets;
@@ -34,6 +35,9 @@ struct Batches<'b, 'o> {
     has_gap: bool,
     /// A running node appends to the file.
     is_active: bool,
+    store: Option<StoreFile>,
+    /// First offset to show.
+    offset_from: i64,
 }
 
 pub(super) fn dump(
@@ -42,9 +46,11 @@ pub(super) fn dump(
     kind: Kind,
     file: File,
     is_active: bool,
+    store: Option<StoreFile>,
 ) -> Result<(), Failure> {
     let of_directory = if matches!(kind, Kind::Log(_)) { by_directory(path) } else { None };
     let records = match printer.options.records {
+        Records::MetadataOrText if store.is_some() => Records::Text,
         Records::MetadataOrText => of_directory.unwrap_or(Records::Metadata),
         records => records,
     };
@@ -53,7 +59,10 @@ pub(super) fn dump(
         Some(Records::MetadataOrText) => None,
         records => Some(records == Some(Records::Text)),
     };
+    let live_from = store.filter(|_| printer.omits_purged).map_or(i64::MIN, |store| store.live_from);
     Batches {
+        offset_from: printer.options.offset_from.max(live_from),
+        store,
         printer,
         path,
         records,
@@ -173,6 +182,15 @@ impl Batches<'_, '_> {
             return Ok(None);
         }
 
+        if trailing_bytes > 0 && self.store.is_some_and(|store| store.may_be_torn) {
+            if !zero {
+                self.printer.note(format_args!(
+                    "note: {shown}: the bytes from position {valid_bytes} on are not a complete batch; if a crash has left them, the next open removes them"
+                ));
+            }
+            return Ok(None);
+        }
+
         if trailing_bytes > 0 {
             let name = self.path.file_name();
             if self.printer.options.bytes_max.is_none() {
@@ -201,8 +219,7 @@ impl Batches<'_, '_> {
     }
 
     fn in_range(&self, header: &BatchHeader) -> bool {
-        header.base_offset <= self.printer.options.offset_to
-            && header.last_offset() >= self.printer.options.offset_from
+        header.base_offset <= self.printer.options.offset_to && header.last_offset() >= self.offset_from
     }
 
     fn batch_line(&mut self, position: u64, header: &BatchHeader, valid: bool) {
@@ -276,13 +293,18 @@ impl Batches<'_, '_> {
         general: &GeneralRecord<'_>,
     ) -> Result<(), Failure> {
         let offset = general.record.offset;
-        if offset < self.printer.options.offset_from || offset > self.printer.options.offset_to {
+        if offset < self.offset_from || offset > self.printer.options.offset_to {
             return Ok(());
         }
 
         let like_kafka = self.printer.options.like_kafka;
         if like_kafka {
             self.note_gap(offset);
+        }
+
+        if let Some(store) = self.store.filter(|_| !header.is_control() && self.records != Records::Metadata)
+        {
+            return self.record_of_store(store, header, general);
         }
 
         let mut content = self.content(header, general);
@@ -305,6 +327,25 @@ impl Batches<'_, '_> {
                 "{}: offset {offset}, in the batch at position {position}: the value cannot be decoded: {error}",
                 self.path.display()
             ));
+        }
+        self.printer.flush_if_full()
+    }
+
+    fn record_of_store(
+        &mut self,
+        store: StoreFile,
+        header: &BatchHeader,
+        general: &GeneralRecord<'_>,
+    ) -> Result<(), Failure> {
+        let Printer { options, out, has_hidden_bytes, .. } = &mut *self.printer;
+        let is_wanted = self.records == Records::Text;
+        let bytes = (is_wanted && options.secrets == Secrets::Shown).then(|| general.record.payload());
+        *has_hidden_bytes |= is_wanted && bytes.is_none();
+
+        if options.json {
+            store.json(out, header, &general.record, bytes);
+        } else {
+            store.text(out, header, &general.record, bytes);
         }
         self.printer.flush_if_full()
     }

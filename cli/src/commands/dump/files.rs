@@ -4,6 +4,7 @@ use super::kind::Kind;
 use super::options::Options;
 use super::path::DumpPath;
 use super::printer::Printer;
+use super::store::{StoreDir, StoreFile};
 use super::{batches, index, input, small};
 use crate::base::exit::{Exit, Failure, io_failure};
 use crate::base::output::say;
@@ -19,12 +20,14 @@ pub(super) struct Dump<'o> {
     printer: Printer<'o>,
     /// For each directory with a lock file: whether a node runs there.
     is_locked: BTreeMap<PathBuf, bool>,
+    /// For each directory with dumped files: the store, if it has one.
+    stores: BTreeMap<PathBuf, Option<StoreDir>>,
 }
 
 impl<'o> Dump<'o> {
     /// A dump to standard output.
     pub(super) fn new(options: &'o Options) -> Result<Dump<'o>, Failure> {
-        Ok(Dump { printer: Printer::new(options)?, is_locked: BTreeMap::new() })
+        Ok(Dump { printer: Printer::new(options)?, is_locked: BTreeMap::new(), stores: BTreeMap::new() })
     }
 
     /// Dumps a file, or all files of a log directory or of its metadata partition. Reports those that cannot be
@@ -33,6 +36,7 @@ impl<'o> Dump<'o> {
     /// # Errors
     /// Standard output cannot be written.
     pub(super) fn path(&mut self, path: &DumpPath) -> Result<(), Failure> {
+        self.printer.omits_purged = false;
         self.try_path(path).or_else(|failure| self.printer.skip(failure))
     }
 
@@ -61,7 +65,7 @@ impl<'o> Dump<'o> {
     }
 
     fn pipe(&mut self, path: &DumpPath, pipe: impl io::Read) -> Result<(), Failure> {
-        batches::dump(&mut self.printer, path, Kind::Stream, input::store(path, pipe)?, false)
+        batches::dump(&mut self.printer, path, Kind::Stream, input::store(path, pipe)?, false, None)
     }
 
     fn directory(&mut self, path: &DumpPath) -> Result<(), Failure> {
@@ -76,12 +80,33 @@ impl<'o> Dump<'o> {
             self.printer
                 .finding(format_args!("{}: the directory has no segment and no snapshot", path.display()));
         }
-        files.iter().try_for_each(|file| self.path(file))
+
+        self.printer.omits_purged = true;
+        for file in &files {
+            if self.store_file(file).is_none_or(|store| store.live_from < i64::MAX) {
+                self.try_path(file).or_else(|failure| self.printer.skip(failure))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// `None` unless the file belongs to a WAL or a Raft store.
+    fn store_file(&mut self, path: &DumpPath) -> Option<StoreFile> {
+        let dir = kraftlog_io::disk::parent(&path.local);
+        let store = self.stores.entry(dir).or_insert_with_key(|dir| {
+            let store = StoreDir::read(&dir.canonicalize().ok()?)?;
+            if !store.knows_start() {
+                say("warning: damage hides the log start, so purged records are not marked; `kraftlog verify` shows the damage");
+            }
+            Some(store)
+        });
+        Some(store.as_ref()?.file(&path.local))
     }
 
     fn file(&mut self, path: &DumpPath, size: u64, is_active: bool) -> Result<(), Failure> {
-        let printer = &mut self.printer;
         let kind = Kind::of(&path.local);
+        let store = if kind.has_records() { self.store_file(path) } else { None };
+        let printer = &mut self.printer;
         if kind == Kind::Internal || (printer.options.like_kafka && kind.is_ignored_by_kafka(&path.local)) {
             printer.begin_file(path, size, Kind::Foreign)?;
             printer.ignore(path);
@@ -89,7 +114,7 @@ impl<'o> Dump<'o> {
         }
 
         if kind.has_records() || kind == Kind::Foreign {
-            return batches::dump(printer, path, kind, input::open(path)?, is_active);
+            return batches::dump(printer, path, kind, input::open(path)?, is_active, store);
         }
 
         let bytes = input::read_whole(path)?;

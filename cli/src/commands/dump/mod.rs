@@ -6,7 +6,8 @@
 //! read, the dump continues with the next one, and the exit status is 3.
 //!
 //! `files` finds the files, and `kind` decides what each contains. `batches`, `index`, and `small` give its lines to the
-//! `printer`. `source` reads batches, `content` decodes a record, and `text` and `json` format it.
+//! `printer`. `source` reads batches, `content` decodes a record, and `text` and `json` format it. `store` has what differs for a
+//! WAL or a Raft store.
 
 mod batches;
 mod content;
@@ -23,6 +24,7 @@ mod path;
 mod printer;
 mod small;
 mod source;
+mod store;
 mod text;
 
 use crate::base::exit::{Exit, Failure};
@@ -51,6 +53,9 @@ pub(crate) struct DumpArgs {
     /// A file can be a segment, a snapshot, an index, a producer snapshot, or one of Kafka's text files. Of a log directory, dump prints the
     /// segments and snapshots of the metadata log, and bootstrap.checkpoint. It reports damage, and continues after it. An incomplete batch at
     /// the end of the log counts as damage, unless the node is running.
+    ///
+    /// The records of a WAL or a Raft store are not decoded, and --show-secrets prints their bytes. Purged records appear only if you name
+    /// their file, and are marked.
     ///
     /// The input from a pipe is first written to a file in TMPDIR, and may have at most 8 GiB.
     #[arg(required_unless_present = "files", value_name = "PATH")]

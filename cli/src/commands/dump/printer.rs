@@ -23,6 +23,10 @@ pub(super) struct Printer<'o> {
     pub(super) findings: u64,
     /// True if a value was left out, because it is or may be a secret.
     pub(super) has_hidden: bool,
+    /// The same for the bytes of a record in a WAL or a Raft store.
+    pub(super) has_hidden_bytes: bool,
+    /// True while it dumps a directory, of which only the records that are not purged are shown.
+    pub(super) omits_purged: bool,
     /// True if a file could not be read.
     failed: bool,
     /// True if standard output cannot be written.
@@ -39,6 +43,8 @@ impl<'o> Printer<'o> {
             stdout,
             findings: 0,
             has_hidden: false,
+            has_hidden_bytes: false,
+            omits_purged: false,
             failed: false,
             closed: false,
         })
@@ -60,6 +66,11 @@ impl<'o> Printer<'o> {
         self.flush()?;
         if self.has_hidden && !self.options.hides_all {
             say("note: secrets and values that are not decoded were left out; --show-secrets prints them");
+        }
+        if self.has_hidden_bytes && !self.options.hides_all {
+            say(
+                "note: the bytes of the records were left out, because they may contain secrets; --show-secrets prints them",
+            );
         }
 
         Ok(match (self.failed, self.findings > 0) {

@@ -17,6 +17,8 @@ pub(super) enum Named {
     Node(NodeId),
     /// One directory. It may be a copy of a log without its `meta.properties`.
     Directory { has_log: bool },
+    /// The directory of a WAL or a Raft store, which needs no identity.
+    Store,
 }
 
 /// The first `meta.properties`.
@@ -36,6 +38,7 @@ pub(super) fn problems(disk: &dyn Disk, ensemble: &Ensemble, named: Named) -> Ve
         let path = dir.path.display();
         match &dir.state {
             DirState::Missing => problems.push(format!("{path} does not exist")),
+            DirState::Blank if matches!(named, Named::Store) => {}
             DirState::Blank if matches!(named, Named::Directory { has_log: true }) => {
                 say(format_args!("note: {path} has no meta.properties; its node is not known"));
             }

@@ -5,6 +5,7 @@ use crate::base::exit::chain;
 use crate::base::machine::host_name;
 use crate::base::progress::with_bar;
 use crate::views::findings::{first_of_each_kind, first_ones, sentence};
+use crate::views::store::StoreStateView;
 use kraftlog_io::{Disk, EntryKind, rt};
 use kraftlog_tools::check::{Cause, Effect, Server, damaged_snapshots};
 use kraftlog_tools::offline::{Directory, Kind, Target, VerifyOptions};
@@ -16,6 +17,8 @@ use std::path::Path;
 pub(super) struct LogSection {
     /// `None` if there is no log, or if it cannot be read.
     pub(super) report: Option<LogReport>,
+    /// A WAL or a Raft store has this instead of the report.
+    pub(super) store: Option<StoreStateView>,
     pub(super) problems: Vec<String>,
     /// True if the log is gone, and `problems` says nothing else.
     pub(super) is_only_lost: bool,
@@ -54,6 +57,11 @@ impl LogSection {
     }
 
     async fn add(&mut self, disk: &dyn Disk, dir: &Path, directory: &Directory) {
+        self.store = StoreStateView::of(&directory.report);
+        if self.store.is_some() {
+            return self.problems.extend(first_ones(directory.report.findings.iter().map(sentence)));
+        }
+
         match LogCopy::of(disk, dir, directory).await {
             Ok(copy) => self.report = Some(LogReport::of(&copy, &host_name())),
             Err(CopyError::NoLog { .. } | CopyError::Empty { .. })

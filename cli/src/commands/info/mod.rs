@@ -21,6 +21,7 @@ use crate::options::config::read_config;
 use crate::options::source::{Purpose, Source};
 use crate::views::lists::count;
 use crate::views::log_dir::{LogDirView, Properties, properties};
+use crate::views::store::StoreStateView;
 use backend::BackendView;
 use identity::Named;
 use kraftlog_codecs::meta_properties::MetaVersion;
@@ -53,6 +54,8 @@ struct InfoView<'a> {
     problems: Vec<String>,
     backend: Option<BackendView>,
     metadata_log: Option<&'a LogReport>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    store: Option<&'a StoreStateView>,
     old_files: &'a [String],
     interrupted_restore: bool,
     joined_restore_epoch: Option<i32>,
@@ -76,8 +79,11 @@ pub(crate) fn run(args: &InfoArgs, out: &mut Output) -> Result<Exit, Failure> {
 
     let ensemble = rt::block_on(Ensemble::load(disk, &target.dirs, &target.metadata_dir));
     let log = LogSection::read(disk, &target.metadata_dir, &target.log);
-    let named = config
-        .map_or(Named::Directory { has_log: log.report.is_some() }, |config| Named::Node(config.node_id()));
+    let named = match config {
+        Some(config) => Named::Node(config.node_id()),
+        None if log.store.is_some() => Named::Store,
+        None => Named::Directory { has_log: log.report.is_some() },
+    };
     let mut problems = identity::problems(disk, &ensemble, named);
     problems.extend(log.problems.clone());
 
@@ -97,6 +103,7 @@ pub(crate) fn run(args: &InfoArgs, out: &mut Output) -> Result<Exit, Failure> {
         problems,
         backend: BackendView::of(unpacked.map_or(&target.metadata_dir, |source| source.local_path())),
         metadata_log: log.report.as_ref(),
+        store: log.store.as_ref(),
         old_files: &log.old_files,
         interrupted_restore: log.is_interrupted,
         joined_restore_epoch: config.and_then(|config| joined_epoch(disk, config)),
@@ -202,6 +209,9 @@ fn print_text(
     }
 
     section(out, "Found problem", "", "s", &view.problems)?;
+    if let Some(store) = &log.store {
+        section(out, &format!("Found {}", store.name), "", "", &store.lines())?;
+    }
     section(out, "Found metadata log", "", "", &log.lines())?;
     section(out, "Found replicas", "", "", &survey.map(survey_section::lines).unwrap_or_default())
 }

@@ -74,7 +74,11 @@ impl<'a> Logs<'a> {
         }
 
         self.print_comparisons(out)?;
-        if self.report.verdict() == Verdict::Sound {
+        let nodes = &self.report.nodes;
+        let has_only_stores = !nodes.is_empty() && nodes.iter().all(|node| node.store.is_some());
+        if self.report.verdict() == Verdict::Sound && has_only_stores {
+            out.line("Not checked: what the records say, which only their application knows.")?;
+        } else if self.report.verdict() == Verdict::Sound {
             let records = if self.is_replayed { "" } else { "whether the records fit together (--deep); " };
             out.line(format_args!("Not checked: {records}settings and permissions (check-start)."))?;
         }

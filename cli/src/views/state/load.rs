@@ -97,6 +97,9 @@ pub(crate) fn failure(path: &Path, at: Option<Point>, error: &StateError) -> Fai
             };
             damaged(format!("{error}; {advice}")).with(damage.as_deref().map(no_batch))
         }
+        StateError::WrongKind(_) => Failure::new(Exit::IO, "WrongKind", error)
+            .with(["it has no metadata of a cluster; `kraftlog dump` and `kraftlog info` show what it has"
+                .to_owned()]),
         StateError::Io(_) => Failure::of(Exit::IO, "IoError", error),
         _ => damaged(chain(error)),
     }
