@@ -1,9 +1,9 @@
 //! Durable appends of 512 B and 4 KiB by 1 and 64 clients, with each back end, with the lane as a task, and with bare system calls.
-//! Then many small records at once, in a log of one's own records.
+//! Then many small records at once, in a `Wal`.
 
 use criterion::measurement::WallTime;
 use criterion::{BatchSize, BenchmarkGroup, Criterion, Throughput, criterion_group, criterion_main};
-use kraftlog::{LogConfig, MetadataLog};
+use kraftlog::Wal;
 use kraftlog_benches::bare::{BareLog, Layout};
 use kraftlog_benches::runtime::{Runtime, TASK_WAYS};
 use kraftlog_benches::subject::{BACKENDS, Subject, refusal};
@@ -130,25 +130,24 @@ fn many_records(criterion: &mut Criterion) {
 
     for (bytes, tasks, in_flight) in [(100, 1, 4096), (20, 256, 1), (1024, 256, 1)] {
         let path = dir.path().join(bytes.to_string());
-        let opened = runtime.block_on(MetadataLog::open_alone(&path, LogConfig::for_own_records()));
-        let (log, _) = place::must(opened, &path);
+        let wal = place::must(runtime.block_on(Wal::open(&path)), &path);
 
         group.bench_function(format!("{bytes} B/{tasks} tasks/{in_flight} in flight"), |bencher| {
             bencher.iter(|| {
-                let spawn = |_| runtime.spawn(append_records(log.clone(), bytes, RECORDS / tasks, in_flight));
+                let spawn = |_| runtime.spawn(append_records(wal.clone(), bytes, RECORDS / tasks, in_flight));
                 let all = Vec::from_iter((0..tasks).map(spawn));
                 all.into_iter().for_each(|task| runtime.block_on(task).expect("the client has not failed"));
             });
         });
-        place::must(runtime.block_on(log.close()), &path);
+        place::must(runtime.block_on(wal.close()), &path);
     }
     group.finish();
 }
 
-async fn append_records(log: MetadataLog, bytes: usize, count: usize, in_flight: usize) {
-    let (mut tickets, record, epoch) = (VecDeque::new(), vec![7; bytes], log.last_epoch());
+async fn append_records(wal: Wal, bytes: usize, count: usize, in_flight: usize) {
+    let (mut tickets, record) = (VecDeque::new(), vec![7; bytes]);
     for number in 1..=count {
-        tickets.push_back(log.append_records_when_possible(epoch, [&record]).await.expect("a valid record"));
+        tickets.push_back(wal.submit([&record]).await.expect("a valid record"));
 
         let left = if number == count { 0 } else { in_flight - 1 };
         for ticket in tickets.drain(..tickets.len().saturating_sub(left)) {

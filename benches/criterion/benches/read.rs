@@ -1,9 +1,9 @@
-//! Reads of small batches from the page cache: at random offsets, as a replay, and as a subscription.
+//! Reads of small batches from the page cache: a `Wal` at random offsets and as a replay, and a subscription.
 
 use criterion::{Criterion, SamplingMode, Throughput, criterion_group, criterion_main};
-use kraftlog::bare_log::{Isolation, MetadataLog, Replayed};
 use kraftlog::quorum::Event;
-use kraftlog::{Epoch, LogConfig, Member, NodeId, Offset};
+use kraftlog::wal::WalOptions;
+use kraftlog::{Member, NodeId, Offset, Wal};
 use kraftlog_benches::place::{self, must};
 use kraftlog_benches::quorum::format_voter;
 use kraftlog_benches::runtime::Runtime;
@@ -12,24 +12,24 @@ use std::hint::black_box;
 use std::path::Path;
 use std::time::Duration;
 
-const LARGE_RECORDS: i64 = 128 * 1024;
-const SMALL_RECORDS: i64 = 500_000;
+const LARGE_RECORDS: u64 = 128 * 1024;
+const SMALL_RECORDS: u64 = 500_000;
 /// A `NoOpRecord`.
 const NO_OP: [u8; 4] = [1, 20, 0, 0];
 
 fn random_reads(criterion: &mut Criterion) {
     let dir = place::fresh(env!("CARGO_TARGET_TMPDIR"));
-    let (runtime, mut log) = (Runtime::tokio(), None);
+    let (runtime, mut wal) = (Runtime::tokio(), None);
 
     criterion.bench_function("random read of 1 KiB", |bencher| {
-        let log = log.get_or_insert_with(|| block_on(own_log(dir.path(), &[7; 1024], LARGE_RECORDS)));
+        let wal = wal.get_or_insert_with(|| block_on(filled_wal(dir.path(), &[7; 1024], LARGE_RECORDS)));
         let mut rng = fastrand::Rng::with_seed(1);
 
         bencher.iter_custom(|reads| {
             let read_all = async {
                 for _ in 0..reads {
-                    let from = Offset(rng.i64(0..LARGE_RECORDS));
-                    black_box(must(log.read(from, Isolation::Committed, 1).await, dir.path()));
+                    let record = wal.records_from(rng.u64(0..LARGE_RECORDS)).next().await;
+                    black_box(must(record.expect("the WAL is open"), dir.path()));
                 }
             };
             kraftlog_benches::clock::once(|| runtime.block_on(read_all)).0.wall
@@ -41,12 +41,12 @@ fn streams(criterion: &mut Criterion) {
     let [log_dir, node_dir] = [(); 2].map(|()| place::fresh(env!("CARGO_TARGET_TMPDIR")));
     let mut group = criterion.benchmark_group("batches of one small record");
     group.sampling_mode(SamplingMode::Flat).sample_size(10).warm_up_time(Duration::from_millis(300));
-    group.throughput(Throughput::Elements(SMALL_RECORDS as u64));
+    group.throughput(Throughput::Elements(SMALL_RECORDS));
 
-    let mut log = None;
+    let mut wal = None;
     group.bench_function("replay", |bencher| {
-        let log = log.get_or_insert_with(|| block_on(own_log(log_dir.path(), &[7; 20], SMALL_RECORDS)));
-        bencher.iter(|| block_on(replay(log)));
+        let wal = wal.get_or_insert_with(|| block_on(filled_wal(log_dir.path(), &[7; 20], SMALL_RECORDS)));
+        bencher.iter(|| block_on(replay(wal)));
     });
 
     let mut voter = None;
@@ -57,10 +57,10 @@ fn streams(criterion: &mut Criterion) {
     group.finish();
 }
 
-async fn replay(log: &MetadataLog) {
-    let mut replay = log.replay(Some(Offset::ZERO));
-    while let Replayed::Batch(batch) = replay.next().await.expect("the log can be read") {
-        batch.records().expect("a valid batch").for_each(|record| _ = black_box(record));
+async fn replay(wal: &Wal) {
+    let mut records = wal.records_from(0).until(wal.offsets().end);
+    while let Some(record) = records.next().await {
+        black_box(record.expect("the log can be read"));
     }
 }
 
@@ -76,13 +76,16 @@ async fn subscribe(voter: &Member) {
     }
 }
 
-async fn own_log(dir: &Path, record: &[u8], count: i64) -> MetadataLog {
-    let mut config = LogConfig::for_own_records();
-    config.tail_cache_bytes_max = 0;
+async fn filled_wal(dir: &Path, record: &[u8], count: u64) -> Wal {
+    let mut options = WalOptions::default();
+    options.tail_cache_bytes_max = 0;
 
-    let (log, _) = must(MetadataLog::open_alone(dir, config).await, dir);
-    fill(&log, log.last_epoch(), record, count).await;
-    log
+    let wal = must(options.open(dir).await, dir);
+    for _ in 0..count {
+        drop(must(wal.submit([record]).await, dir));
+    }
+    must(wal.flush().await, dir);
+    wal
 }
 
 async fn filled_voter(dir: &Path) -> Member {
@@ -95,16 +98,12 @@ async fn filled_voter(dir: &Path) -> Member {
 
     // A leadership would let the records share batches.
     let log = voter.unchecked_log();
-    fill(log, leadership.epoch(), &NO_OP, SMALL_RECORDS).await;
+    for _ in 0..SMALL_RECORDS {
+        drop(must(log.append_records_when_possible(leadership.epoch(), [NO_OP]).await, dir));
+    }
+    must(log.flush().await, dir);
     must(voter.loader().wait_for(log.end_offset()).await, dir);
     voter
-}
-
-async fn fill(log: &MetadataLog, epoch: Epoch, record: &[u8], count: i64) {
-    for _ in 0..count {
-        drop(log.append_records_when_possible(epoch, [record]).await.expect("the log takes the record"));
-    }
-    log.flush().await.expect("the records are durable");
 }
 
 criterion_group!(benches, random_reads, streams);

@@ -23,7 +23,6 @@ impl Log for Store {
     const NAME: &str = "kraftlog";
 
     fn open(dir: &Path) -> Store {
-        must(std::fs::create_dir_all(dir), dir);
         must(Store::open(dir), dir)
     }
 
@@ -34,7 +33,7 @@ impl Log for Store {
     fn write(&mut self, state: &HardState, entries: &[Entry]) {
         self.set_vote(state.term, state.vote).expect("a durable vote");
         self.append(entries).expect("a durable write");
-        self.set_commit(state.commit).expect("an index of the log");
+        self.set_commit(state.commit);
     }
 }
 

@@ -1,54 +1,57 @@
-//! The store of a node of raft-rs in kraftlog. An index is an offset, and a term is an epoch.
+//! The store of a node of raft-rs in a [`RaftStore`], whose hard state is the vote and the members.
 //!
 //! The program keeps its snapshot elsewhere. Each call may be made inside a task.
 
-use kraftlog::bare_log::{Isolation, MetadataDir};
-use kraftlog::io::{BackendChoice, rt::block_on};
-use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, SnapshotId};
+use kraftlog::RaftStore;
+use kraftlog::io::rt::block_on;
+use kraftlog::raft_store::{EntryId, RaftStoreOptions};
 use protobuf::Message;
 use raft::prelude::{ConfState, Entry, HardState, RaftState, Snapshot, Storage};
 use raft::{GetEntriesContext, StorageError};
-use std::iter::zip;
 use std::path::Path;
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error + Send + Sync>>;
 
-/// A read of this size comes from the page cache without a change of the thread.
-const READ_BYTES: usize = 64 << 10;
-
 pub(crate) struct Store {
-    log: MetadataLog,
+    log: RaftStore,
     /// For followers that need entries before the start.
     snapshot: Snapshot,
 }
 
 impl Store {
+    /// Refuses a store that has lost its vote.
     pub(crate) fn open(dir: &Path) -> Result<Store> {
-        let dir = block_on(MetadataDir::open(dir, BackendChoice::Auto))?;
-        let mut config = LogConfig::for_own_records();
-        config.write_entries_on_caller = true;
+        let mut options = RaftStoreOptions::default();
         // As large as a file of raft-engine. An open reads the index of each segment.
-        config.segment_bytes_max = 128 << 20;
-        let (log, _) = block_on(MetadataLog::open(dir, config))?;
-        Ok(Store { log, snapshot: Snapshot::default() })
+        options.segment_bytes_max = 128 << 20;
+        let store = Store { log: block_on(options.open(dir))?, snapshot: Snapshot::default() };
+
+        let voted = store.stored()?.0.term;
+        let last_term = store.log.indexes().next_back().and_then(|index| store.log.term(index));
+        if let Some(term) = last_term.filter(|term| *term > voted) {
+            let refusal = format!(
+                "the vote is lost: {} has an entry of term {term}, but its vote has term {voted}; \
+                 remove this node from the cluster, and add it again with an empty directory",
+                dir.display()
+            );
+            return Err(refusal.into());
+        }
+        Ok(store)
     }
 
     /// Replaces the entries from the first of these on. They are durable on return.
     pub(crate) fn append(&self, entries: &[Entry]) -> Result<()> {
         let Some(first) = entries.first() else { return Ok(()) };
-        let first = offset(first.index)?;
-        if first < self.log.end_offset() {
-            block_on(self.log.truncate_to(first))?;
+        if first.index < self.log.indexes().end {
+            block_on(self.log.truncate_to(first.index))?;
         }
 
-        let epochs = entries.iter().map(|entry| epoch(entry.term)).collect::<Result<Vec<_>>>()?;
-        let bytes =
-            entries.iter().map(|entry| entry.write_to_bytes().expect("an entry has no required field"));
-        block_on(self.log.append_entries(first, zip(epochs, bytes)))?.durable_blocking()?;
-        Ok(())
+        let encode =
+            |entry: &Entry| (entry.term, entry.write_to_bytes().expect("an entry has no required field"));
+        Ok(self.log.append_entries_blocking(first.index, entries.iter().map(encode))?)
     }
 
-    /// Call it before you append entries of the new term.
+    /// Call it before you append entries of the new term. Otherwise, a crash between the two looks like a lost vote.
     pub(crate) fn set_vote(&self, term: u64, vote: u64) -> Result<()> {
         let (old, members) = self.stored()?;
         if (old.term, old.vote) == (term, vote) {
@@ -58,9 +61,8 @@ impl Store {
     }
 
     /// Call it after the entries of the same `Ready` are written.
-    pub(crate) fn set_commit(&self, index: u64) -> Result<()> {
-        self.log.update_high_watermark(offset(index)? + 1);
-        Ok(())
+    pub(crate) fn set_commit(&self, index: u64) {
+        self.log.set_commit_index(index);
     }
 
     pub(crate) fn set_members(&self, members: &ConfState) -> Result<()> {
@@ -71,8 +73,7 @@ impl Store {
     #[cfg_attr(not(test), expect(dead_code, reason = "no measurement writes a snapshot"))]
     pub(crate) fn start_after(&mut self, snapshot: Snapshot) -> Result<()> {
         let last = snapshot.get_metadata();
-        let id = SnapshotId { end_offset: offset(last.index)? + 1, epoch: epoch(last.term)? };
-        block_on(self.log.start_at(id))?;
+        block_on(self.log.purge(EntryId { index: last.index, term: last.term }))?;
         self.snapshot = snapshot;
         Ok(())
     }
@@ -80,38 +81,26 @@ impl Store {
     fn store(&self, vote: &HardState, members: &ConfState) -> Result<()> {
         let mut bytes = vote.write_length_delimited_to_bytes()?;
         members.write_length_delimited_to_vec(&mut bytes)?;
-        Ok(block_on(self.log.store_own_state(&bytes))?)
+        Ok(block_on(self.log.save_hard_state(bytes))?)
     }
 
     fn stored(&self) -> Result<(HardState, ConfState)> {
-        let Some(bytes) = self.log.own_state() else { return Ok(Default::default()) };
+        let Some(bytes) = self.log.hard_state() else { return Ok(Default::default()) };
         let mut input = protobuf::CodedInputStream::from_bytes(&bytes);
         Ok((input.read_message()?, input.read_message()?))
     }
 
     fn read(&self, low: u64, high: u64, bytes_max: u64) -> Result<Vec<Entry>> {
-        let (mut entries, mut bytes) = (Vec::new(), 0);
-        let (mut next, end) = (offset(low)?, offset(high)?.min(self.log.end_offset()));
-        while next < end {
-            let fetched = block_on(self.log.read(next, Isolation::Uncommitted, READ_BYTES))?;
-            for record in fetched.records().take(usize::try_from(end - next)?) {
-                let entry = record?.payload();
-                bytes += entry.len() as u64;
-                if bytes > bytes_max && !entries.is_empty() {
-                    return Ok(entries);
-                }
-                entries.push(Entry::parse_from_bytes(entry)?);
-            }
-            next = Some(fetched.next).filter(|after| *after > next).ok_or("the log is fenced")?;
-        }
-        Ok(entries)
+        let entries =
+            block_on(self.log.entries(low..high, usize::try_from(bytes_max).unwrap_or(usize::MAX)))?;
+        entries.iter().map(|entry| Ok(Entry::parse_from_bytes(&entry.bytes)?)).collect()
     }
 }
 
 /// Without this, the close would continue on a thread of the log.
 impl Drop for Store {
     fn drop(&mut self) {
-        let _ = self.log.clone().close_blocking();
+        let _ = block_on(self.log.close());
     }
 }
 
@@ -119,7 +108,7 @@ impl Drop for Store {
 impl Storage for Store {
     fn initial_state(&self) -> raft::Result<RaftState> {
         let (vote, members) = self.stored().map_err(StorageError::Other)?;
-        let commit = index(self.log.high_watermark()) - 1;
+        let commit = self.log.commit_index().unwrap_or(0);
         Ok(RaftState::new(HardState { commit, ..vote }, members))
     }
 
@@ -137,8 +126,8 @@ impl Storage for Store {
     }
 
     fn term(&self, index: u64) -> raft::Result<u64> {
-        match self.log.epoch_at(offset(index).map_err(StorageError::Other)?) {
-            Some(epoch) => Ok(epoch.0.unsigned_abs().into()),
+        match self.log.term(index) {
+            Some(term) => Ok(term),
             None if index > self.last_index()? => Err(StorageError::Unavailable.into()),
             None if index + 1 < self.first_index()? => Err(StorageError::Compacted.into()),
             None => Ok(0),
@@ -146,11 +135,11 @@ impl Storage for Store {
     }
 
     fn first_index(&self) -> raft::Result<u64> {
-        Ok(index(self.log.start_offset()))
+        Ok(self.log.indexes().start.max(1))
     }
 
     fn last_index(&self) -> raft::Result<u64> {
-        Ok(index(self.log.end_offset()) - 1)
+        Ok(self.log.indexes().end.saturating_sub(1))
     }
 
     fn snapshot(&self, index_min: u64, _: u64) -> raft::Result<Snapshot> {
@@ -159,19 +148,6 @@ impl Storage for Store {
         }
         Ok(self.snapshot.clone())
     }
-}
-
-/// No entry has the index 0.
-fn index(offset: Offset) -> u64 {
-    offset.0.unsigned_abs().max(1)
-}
-
-fn offset(index: u64) -> Result<Offset> {
-    Ok(Offset(index.try_into()?))
-}
-
-fn epoch(term: u64) -> Result<Epoch> {
-    Ok(Epoch(term.try_into()?))
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by a panic")]
 
 use super::Store;
-use raft::prelude::{ConfState, Config, Message, RawNode, Snapshot, Storage};
+use raft::prelude::{ConfState, Config, Entry, Message, RawNode, Snapshot, Storage};
 use raft::{GetEntriesContext, StateRole};
 use std::path::{Path, PathBuf};
 
@@ -24,9 +24,7 @@ struct Quorum {
 
 impl Node {
     fn start(base: &Path, id: u64, snapshot: Snapshot) -> Node {
-        let dir = base.join(id.to_string());
-        std::fs::create_dir_all(&dir).unwrap();
-        let mut store = Store::open(&dir).unwrap();
+        let mut store = Store::open(&base.join(id.to_string())).unwrap();
         store.set_members(&ConfState::from((IDS, []))).unwrap();
         store.start_after(snapshot.clone()).unwrap();
 
@@ -50,7 +48,7 @@ impl Node {
         let mut committed = ready.take_committed_entries();
         let mut light = self.raw.advance(ready);
         committed.extend(light.take_committed_entries());
-        self.raw.store().set_commit(self.raw.raft.raft_log.committed).unwrap();
+        self.raw.store().set_commit(self.raw.raft.raft_log.committed);
         self.state.extend(committed.iter().flat_map(|entry| entry.data.iter()));
         self.raw.advance_apply();
         [messages, light.take_messages()].concat()
@@ -129,7 +127,7 @@ fn three_nodes_agree_after_a_truncation_a_snapshot_and_restarts() {
     quorum.write(2, b"d");
     quorum.expect(b"abcd");
 
-    // Node 3 needs entries that the leader has freed.
+    // Node 3 needs entries that the leader has purged.
     quorum.cut_off = Some(3);
     quorum.write(2, b"ef");
     quorum.node(2).compact();
@@ -151,4 +149,19 @@ fn three_nodes_agree_after_a_truncation_a_snapshot_and_restarts() {
     quorum.expect(b"abcdefghi");
     let store = quorum.node(1).raw.store();
     assert_eq!(store.entries(2, 5, 0, GetEntriesContext::empty(false)).unwrap().len(), 1);
+}
+
+#[test]
+fn a_log_with_an_entry_above_the_term_of_its_vote_does_not_open() {
+    for (voted, opens) in [(0, false), (4, false), (5, true)] {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path()).unwrap();
+        store.set_vote(voted, 0).unwrap();
+        store.append(&[Entry { index: 1, term: 5, ..Entry::default() }]).unwrap();
+        drop(store);
+
+        let refusal = Store::open(dir.path()).err();
+        assert_eq!(refusal.is_none(), opens, "term {voted}: {refusal:?}");
+        assert!(refusal.is_none_or(|error| error.to_string().contains("the vote is lost")));
+    }
 }

@@ -1,8 +1,8 @@
-//! Writes and reads a snapshot of 2 GiB of a program's own bytes, beside plain calls on one file.
+//! Writes and reads a WAL's snapshot of 2 GiB, beside plain calls on one file.
 //!
 //! The plain side writes, syncs, and renames its file, and has no checksum. Both sides read from the disk, and from the page cache.
 
-use kraftlog::{EngineError, LogConfig, MetadataLog};
+use kraftlog::{EngineError, Wal};
 use kraftlog_benches::clock::{self, Spent};
 use kraftlog_benches::pairs::Pairs;
 use kraftlog_benches::place::{self, in_new_dir, must};
@@ -44,31 +44,33 @@ fn main() {
 }
 
 fn ours(dir: &Path, part: &[u8]) -> Result<[Spent; 3], EngineError> {
-    let (log, _) = block_on(MetadataLog::open_alone(dir, LogConfig::for_own_records()))?;
-    let end = log.append_records_and_wait(log.last_epoch(), ["a record"])?.end();
+    let wal = block_on(Wal::open(dir))?;
+    let end = wal.append_blocking(["a record"])? + 1;
 
     let (write, frozen) = clock::once(|| {
         block_on(async {
-            let mut writer = log.create_snapshot(end).await?;
+            let mut writer = wal.create_snapshot(end).await?;
             for _ in 0..BYTES / PART_BYTES {
                 writer.write_all(part).await?;
             }
             writer.freeze().await
         })
     });
-    let id = frozen?.id;
+    frozen?;
 
     let read = || {
         block_on(async {
-            let (mut reader, mut count) = (log.open_snapshot(id).await?, 0);
+            let (mut reader, mut count) = (wal.open_snapshot().await?.expect("it was frozen").reader, 0);
             while let Some(bytes) = reader.next_bytes().await? {
                 count += black_box(bytes).len();
             }
             Ok::<_, EngineError>(count)
         })
     };
-    let [cached, cold] = read_twice(&log.snapshot_path(id), || must(read(), dir));
-    log.close_blocking()?;
+    let log = kraftlog::internal::log_of_wal(&wal);
+    let path = log.snapshot_path(log.latest_snapshot().expect("it was frozen"));
+    let [cached, cold] = read_twice(&path, || must(read(), dir));
+    block_on(wal.close())?;
     Ok([write, cached, cold])
 }
 
