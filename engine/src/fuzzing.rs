@@ -3,6 +3,7 @@
 
 use crate::log_state::state::State;
 use crate::log_state::state_record::DecodedFile;
+use kraftlog_codecs::crc::crc32c;
 
 /// Reads `kraftlog.state`, writes what it has read, and reads that again.
 ///
@@ -15,20 +16,26 @@ pub fn state(bytes: &[u8]) {
     let _ = state.epoch_of_batch(state.committed);
 }
 
-/// Reads `kraftlog.own-state`, writes the record that it has read, and reads that again.
+/// Reads `kraftlog.own-state`, writes the record that it has read, and reads that again. If the record has both
+/// copies, it also reads the file with a flipped bit in one of them.
 ///
 /// # Panics
-/// If the second read gives another value.
+/// If a later read gives another value.
 pub fn state_record(bytes: &[u8]) {
-    let decoded = match DecodedFile::decode(bytes) {
-        Some(DecodedFile::Version2(newest)) => newest.record,
-        _ => return,
+    let Some(DecodedFile::Version2(newest)) = DecodedFile::decode(bytes) else { return };
+    let expect_same = |file: &[u8]| {
+        let again = DecodedFile::decode(file).expect("the file has a valid copy");
+        assert_eq!(again.number(), newest.record.state.record_number);
+        assert_eq!(again.hard_state(), newest.record.hard_state.as_ref());
     };
+    expect_same(&newest.record.clone().encode(0).to_file());
 
-    let again =
-        DecodedFile::decode(&decoded.clone().encode(0).to_file()).expect("what was written can be read");
-    assert_eq!(
-        (again.number(), again.hard_state()),
-        (decoded.state.record_number, decoded.hard_state.as_ref())
-    );
+    if newest.has_both_copies {
+        let choice = crc32c(bytes) as usize;
+        let position = newest.encoded.positions()[choice % 2] + choice / 16 % newest.encoded.copy.len();
+
+        let mut damaged = bytes.to_vec();
+        damaged[position] ^= 1 << (choice / 2 % 8);
+        expect_same(&damaged);
+    }
 }

@@ -5,6 +5,7 @@
 //!
 //! - `image`: random histories.
 //! - `state`, and some of `open_dir`: only kraftlog writes `kraftlog.state`.
+//! - `state_record`: they are written by hand, in the form that the target describes.
 //! - `survey`, `survey_dir`: small replicas from `src/broker_examples.rs`.
 //! - `jaas`, `key_store`: the files of `operators/tests/clients/keys`.
 //! - `decompress`: Kafka does not compress its metadata log, so it gives no compressed batches.
