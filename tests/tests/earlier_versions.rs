@@ -2,9 +2,13 @@
 //!
 //! `fixtures/earlier-versions/ORIGIN.md` describes the directories and the lines that their writer printed.
 
+#[path = "earlier_versions/kinds.rs"]
+mod kinds;
+#[path = "earlier_versions/stores.rs"]
+mod stores;
 mod support;
 
-use kraftlog::bare_log::{Isolation, MetadataDir, Replayed, Role, Scanned};
+use kraftlog::bare_log::{Isolation, MetadataDir, Role, Scanned};
 use kraftlog::codecs::batch::Batches;
 use kraftlog::codecs::metadata::{MetadataRecord, TopicRecord};
 use kraftlog::codecs::properties::Properties;
@@ -13,9 +17,10 @@ use kraftlog::io::BackendChoice;
 use kraftlog::io::rt::block_on;
 use kraftlog::node::{Node, NodeConfig, StartOptions};
 use kraftlog::{Epoch, LogConfig, MetadataLog, NodeId, Offset, SnapshotId, VoterSet};
-use kraftlog_tests::fixtures;
+use kraftlog_tests::fixtures::{self, Unpacked};
 use std::collections::BTreeMap;
 use std::path::Path;
+use stores::{entry, wal_record};
 
 const FIXTURES: [&str; 23] = [
     "5798dd5-closed",
@@ -43,31 +48,6 @@ const FIXTURES: [&str; 23] = [
     "fd06cba-damaged",
 ];
 
-/// The logs of `open_alone`.
-const ALONE_FIXTURES: [&str; 10] = [
-    "982bdb9-alone-closed",
-    "982bdb9-alone-killed",
-    "982bdb9-alone-freed",
-    "982bdb9-alone-emptied",
-    "982bdb9-alone-snapshot",
-    "fd06cba-alone-closed",
-    "fd06cba-alone-killed",
-    "fd06cba-alone-freed",
-    "fd06cba-alone-emptied",
-    "fd06cba-alone-snapshot",
-];
-
-/// The stores of a Raft library.
-const RAFT_FIXTURES: [&str; 7] = [
-    "fd06cba-raft-closed",
-    "fd06cba-raft-killed",
-    "fd06cba-raft-purged",
-    "fd06cba-raft-restarted",
-    "fd06cba-raft-snapshot",
-    "fd06cba-raft-identity",
-    "fd06cba-raft-no-vote",
-];
-
 /// Epoch and value of records, by offset.
 type Records = BTreeMap<i64, (i32, Vec<u8>)>;
 
@@ -85,16 +65,23 @@ struct Acknowledged {
     voters: Vec<(i64, String)>,
     /// Each snapshot with its number of topics.
     snapshots: Vec<(SnapshotId, i64)>,
-    /// The records in the snapshot of a program.
-    state: Vec<Vec<u8>>,
-    /// The vote in the store of a Raft library.
-    own_state: Option<Vec<u8>>,
-    /// Its high watermark.
+    /// The hard state of a Raft store, or the state of a WAL.
+    hard_state: Option<Vec<u8>>,
+    /// The offset after the commit index of a Raft store.
     committed: i64,
     /// The term of the entry before its start.
     term_before_start: i32,
-    /// Its snapshots with their bytes.
-    own_snapshots: Vec<(SnapshotId, Vec<u8>)>,
+    /// The newest snapshot of a WAL or a Raft store, with its bytes.
+    store_snapshot: Option<(SnapshotId, Vec<u8>)>,
+}
+
+impl Acknowledged {
+    fn purge_before(&mut self, start: i64) {
+        self.start = start;
+        self.records.retain(|offset, _| *offset >= start);
+        self.epochs.retain(|(_, end)| *end > start);
+        self.snapshots.retain(|(id, _)| id.end_offset.0 >= start);
+    }
 }
 
 #[test]
@@ -123,7 +110,7 @@ fn an_observer_reads_everything_only_if_an_earlier_version_has_recorded_damage()
         ("fd06cba-closed", Scanned::Tail),
         ("fd06cba-damaged", Scanned::All),
     ] {
-        let dir = fixtures::capture(&format!("earlier-versions/{name}")).unpack();
+        let dir = unpack(name);
         let mut config = LogConfig::default();
         config.role = Role::Observer;
         let locked = block_on(MetadataDir::open(dir.dir(), BackendChoice::Portable)).expect("it is free");
@@ -134,62 +121,6 @@ fn an_observer_reads_everything_only_if_an_earlier_version_has_recorded_damage()
     }
 }
 
-#[test]
-fn logs_of_open_alone_replay_each_record_and_continue() {
-    for name in ALONE_FIXTURES {
-        println!("{name}");
-        let dir = fixtures::capture(&format!("earlier-versions/{name}")).unpack();
-        let mut expected = acknowledged(name);
-
-        // The second round finds what the first one appended.
-        for _ in 0..2 {
-            let opened = block_on(MetadataLog::open_alone(dir.dir(), LogConfig::for_own_records()));
-            let (log, report) = opened.expect("the log opens");
-            assert!(report.torn_tail.is_none(), "{report}");
-            assert!(report.is_quiet() || name.ends_with("killed"), "{report}");
-            assert_eq!((log.start_offset().0, log.durable_end().0), (expected.start, expected.end));
-            assert_eq!(block_on(replayed(&log)), (expected.state.clone(), expected.records.clone()));
-
-            let (epoch, record) = (log.last_epoch(), own_record(expected.end));
-            log.append_records_and_wait(epoch, [&record]).expect("it becomes durable");
-            expected.records.insert(expected.end, (epoch.0, record));
-            expected.end += 1;
-            log.close_blocking().expect("the log closes");
-        }
-    }
-}
-
-#[test]
-fn stores_of_a_raft_library_have_their_entries_vote_and_snapshots_and_continue() {
-    for name in RAFT_FIXTURES {
-        println!("{name}");
-        let dir = fixtures::capture(&format!("earlier-versions/{name}")).unpack();
-        let mut expected = acknowledged(name);
-
-        // The second round finds what the first one stored.
-        for term in [8, 9] {
-            let locked = block_on(MetadataDir::open(dir.dir(), BackendChoice::Auto)).expect("it is free");
-            if let [cluster_id, node_id, directory_id] = expected.identity.split(' ').collect::<Vec<_>>()[..]
-            {
-                let node_id = NodeId(node_id.parse().expect("a node id"));
-                let found =
-                    block_on(locked.write_identity(cluster_id, node_id)).expect("the ids are the same");
-                assert_eq!(found.to_string(), directory_id);
-            }
-
-            let opened = MetadataLog::open_blocking(locked, LogConfig::for_own_records());
-            let (log, report) = opened.expect("the log opens");
-            assert!(report.torn_tail.is_none(), "{report}");
-            assert!(report.is_quiet() || name.ends_with("killed"), "{report}");
-            assert!(report.segments > 2, "{report}");
-
-            block_on(check_raft_store(&log, &expected));
-            block_on(vote_and_append(&log, term, &mut expected));
-            log.close_blocking().expect("the log closes");
-        }
-    }
-}
-
 fn open_and_continue(way: support::Way) {
     let backend = way.choice();
     if !way.is_available() {
@@ -197,7 +128,7 @@ fn open_and_continue(way: support::Way) {
     }
     for name in FIXTURES {
         println!("{name}");
-        let dir = fixtures::capture(&format!("earlier-versions/{name}")).unpack();
+        let dir = unpack(name);
         let mut expected = acknowledged(name);
         // The second round finds what the first one appended.
         for epoch in [9, 10] {
@@ -216,6 +147,10 @@ fn open_and_continue(way: support::Way) {
             log.close_blocking().expect("the log closes");
         }
     }
+}
+
+fn unpack(name: &str) -> Unpacked {
+    fixtures::capture(&format!("earlier-versions/{name}")).unpack()
 }
 
 fn acknowledged(name: &str) -> Acknowledged {
@@ -238,10 +173,9 @@ fn acknowledged(name: &str) -> Acknowledged {
             }
             "records" => {
                 let offsets = number(0)..number(0) + number(2);
-                all.records.extend(offsets.map(|offset| (offset, (epoch(1), own_record(offset)))));
+                all.records.extend(offsets.map(|offset| (offset, (epoch(1), wal_record(offset)))));
             }
-            "state" => all.state.push(words[2..].join(" ").into_bytes()),
-            "own-state" => all.own_state = Some(rest.into()),
+            "own-state" => all.hard_state = Some(rest.into()),
             "empty" => all.records.extend([(number(0), (epoch(1), Vec::new()))]),
             "entries" => {
                 let indexes = number(0)..number(0) + number(2);
@@ -249,8 +183,8 @@ fn acknowledged(name: &str) -> Acknowledged {
             }
             "truncated" => all.records.retain(|index, _| *index < number(0)),
             "committed" => all.committed = number(0),
-            "bytes" => {
-                all.own_snapshots.push((SnapshotId::new(number(0), epoch(1)), words[2..].join(" ").into()))
+            "state" | "bytes" => {
+                all.store_snapshot = Some((SnapshotId::new(number(0), epoch(1)), words[2..].join(" ").into()))
             }
             "start" => (all.start, all.term_before_start) = (number(0), epoch(1)),
             "epoch" => all.epochs.push((epoch(0), number(1))),
@@ -260,9 +194,7 @@ fn acknowledged(name: &str) -> Acknowledged {
         }
     }
     // The writer has deleted what is below the log start.
-    all.records.retain(|offset, _| *offset >= all.start);
-    all.epochs.retain(|(_, end)| *end > all.start);
-    all.snapshots.retain(|(id, _)| id.end_offset.0 >= all.start);
+    all.purge_before(all.start);
     all
 }
 
@@ -273,73 +205,6 @@ fn topic(number: i64) -> Vec<u8> {
         TopicRecord { name: &name, topic_id: Uuid::from_halves(9, number as _), ..TopicRecord::default() };
     MetadataRecord::Topic(topic).encode(0, &mut record).expect("a valid record");
     record
-}
-
-/// The record that the writer of a log of `open_alone` makes for this offset.
-fn own_record(offset: i64) -> Vec<u8> {
-    format!("{offset:r>300}").into_bytes()
-}
-
-/// The entry that the writer of a Raft library's store makes for this index and term.
-fn entry(index: i64, term: i32) -> Vec<u8> {
-    format!("{index:e>290}{term:t>10}").into_bytes()
-}
-
-async fn check_raft_store(log: &MetadataLog, expected: &Acknowledged) {
-    assert_eq!((log.start_offset().0, log.durable_end().0), (expected.start, expected.end));
-    assert_eq!(log.high_watermark().0, expected.committed);
-    assert_eq!(log.own_state().as_deref(), expected.own_state.as_deref());
-    assert_eq!(log.epoch_at(Offset(expected.start - 1)), Some(Epoch(expected.term_before_start)));
-
-    let mut found = Records::new();
-    // A read at each offset uses each entry of the indexes.
-    for index in expected.start..expected.end {
-        let fetched = log.read(Offset(index), Isolation::Uncommitted, 1).await.expect("a batch");
-        found.extend(records(&fetched.bytes));
-        assert_eq!(log.epoch_at(Offset(index)), Some(Epoch(expected.records[&index].0)), "index {index}");
-    }
-    assert_eq!(found, expected.records);
-
-    // A snapshot without bytes only marks the log start.
-    let mut snapshots = Vec::new();
-    for (id, _) in log.snapshots() {
-        let (mut reader, mut bytes) = (log.open_snapshot(id).await.expect("the snapshot opens"), Vec::new());
-        while let Some(part) = reader.next_bytes().await.expect("a valid batch") {
-            bytes.extend_from_slice(&part);
-        }
-        if !bytes.is_empty() {
-            snapshots.push((id, bytes));
-        }
-    }
-    assert_eq!(snapshots, expected.own_snapshots);
-}
-
-async fn vote_and_append(log: &MetadataLog, term: i32, expected: &mut Acknowledged) {
-    let vote = format!("term {term}, voted for 1").into_bytes();
-    log.store_own_state(&vote).await.expect("the vote becomes durable");
-    expected.own_state = Some(vote);
-
-    let entry = entry(expected.end, term);
-    let ticket =
-        log.append_entries(Offset(expected.end), [(Epoch(term), &entry)]).await.expect("it is queued");
-    ticket.durable().await.expect("it becomes durable");
-    expected.records.insert(expected.end, (term, entry));
-    expected.end += 1;
-}
-
-/// The records of the snapshot, and those of the log.
-async fn replayed(log: &MetadataLog) -> (Vec<Vec<u8>>, Records) {
-    let (mut replay, mut state, mut found) = (log.replay(None), Vec::new(), Records::new());
-    loop {
-        match replay.next().await.expect("the log is sound") {
-            Replayed::Batch(batch) if batch.snapshot().is_some() => {
-                state.extend(records(batch.bytes()).into_values().map(|(_, value)| value));
-            }
-            Replayed::Batch(batch) => found.extend(records(batch.bytes())),
-            Replayed::CaughtUp(_) => return (state, found),
-            _ => {}
-        }
-    }
 }
 
 fn start(dir: &Path, backend: BackendChoice) -> Node {

@@ -7,10 +7,10 @@
 
 #![allow(clippy::disallowed_methods, reason = "the test takes space away and gives it back")]
 
-#[cfg(target_os = "linux")]
-#[path = "full_disk/alone.rs"]
-mod alone;
 mod support;
+#[cfg(target_os = "linux")]
+#[path = "full_disk/wal.rs"]
+mod wal;
 
 use kraftlog::bare_log::{AppendError, ElectionError, Isolation, LogError, OpenError};
 use kraftlog::codecs::quorum::{QuorumState, VersionData};

@@ -12,7 +12,6 @@
 
 mod support;
 
-use kraftlog::Offset;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use support::acknowledged::Acknowledged;
@@ -126,13 +125,13 @@ fn a_log_whose_records_contain_batches_opens_after_each_kill() {
     let mut random = fastrand::Rng::with_seed(seed);
     let dir = tempfile::tempdir().expect("a temporary directory");
 
-    let (mut start, mut torn) = (Offset::ZERO, 0);
+    let (mut start, mut torn) = (0, 0);
     for kill in 1..=kills {
         let acknowledged = nested::kill_writer(dir.path(), &mut random);
         assert!(acknowledged > start, "nothing was acknowledged before kill {kill}");
 
         let context = format!("SEEDS={seed}, kill {kill}");
-        let (end, report) = nested::check_and_free(dir.path(), start, acknowledged, &context);
+        let (end, report) = nested::check_and_purge(dir.path(), start, acknowledged, &context);
         start = end;
         torn += u64::from(report.torn_tail.is_some());
     }

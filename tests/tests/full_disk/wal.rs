@@ -1,9 +1,10 @@
-//! A log of `open_alone` on a full disk: it opens, reads, and frees, again and again.
+//! A WAL on a full disk: it opens, reads, saves its state, and purges, again and again.
 
 use crate::support::loop_disk::{Mounted, NotRun, make_ext4, make_xfs};
-use kraftlog::bare_log::{AppendError, MetadataLog, Replayed};
+use kraftlog::bare_log::AppendError;
 use kraftlog::io::rt::block_on;
-use kraftlog::{LogConfig, Offset};
+use kraftlog::wal::WalOptions;
+use kraftlog::{ErrorKind, Wal};
 use std::fs::{self, File};
 use std::io::Write;
 use std::path::Path;
@@ -11,21 +12,21 @@ use std::path::Path;
 /// What the tests leave to the log.
 const FREE_BYTES: u64 = 6 << 20;
 
-fn open(disk: &Path) -> MetadataLog {
-    let mut config = LogConfig::for_own_records();
-    config.segment_bytes_max = 1 << 20;
-    let opened = block_on(MetadataLog::open_alone(&disk.join("log"), config));
-    opened.unwrap_or_else(|error| panic!("{error:#}")).0
+fn open(disk: &Path) -> Wal {
+    let mut options = WalOptions::default();
+    options.segment_bytes_max = 1 << 20;
+    block_on(options.open(disk.join("log"))).unwrap_or_else(|error| panic!("{error:#}"))
 }
 
-fn append_until_full(log: &MetadataLog) {
+fn append_until_full(wal: &Wal) {
     for bytes in [100_000, 3_000] {
         let error = loop {
-            if let Err(error) = log.append_records_and_wait(log.last_epoch(), [vec![7; bytes]]) {
+            if let Err(error) = wal.append_blocking([vec![7; bytes]]) {
                 break error;
             }
         };
-        assert!(matches!(error, AppendError::NoSpace { .. }), "{error}");
+        assert!(matches!(error.downcast_ref(), Some(AppendError::NoSpace { .. })), "{error:#}");
+        assert_eq!(error.kind(), ErrorKind::Retry);
     }
 }
 
@@ -37,16 +38,17 @@ fn take_the_rest(mut other: &File) {
     other.sync_all().expect("a sync");
 }
 
-fn replayed(log: &MetadataLog) -> i64 {
-    let (mut replay, mut records) = (log.replay(Some(log.start_offset())), 0);
-    while let Replayed::Batch(batch) = replay.next_blocking().expect("a replay") {
-        records += i64::from(batch.header().records_count);
+fn replayed(wal: &Wal) -> u64 {
+    let (offsets, mut count) = (wal.offsets(), 0);
+    let mut records = wal.records_from(offsets.start).until(offsets.end);
+    while block_on(records.next()).transpose().expect("a record").is_some() {
+        count += 1;
     }
-    records
+    count
 }
 
-fn free(log: &MetadataLog, offset: Offset) {
-    let start = block_on(log.free_before(offset)).unwrap_or_else(|error| panic!("{offset}: {error:#}"));
+fn purge(wal: &Wal, offset: u64) {
+    let start = block_on(wal.purge_before(offset)).unwrap_or_else(|error| panic!("{offset}: {error:#}"));
     assert_eq!(start, offset);
 }
 
@@ -58,33 +60,36 @@ fn fill_and_drain(mounted: &Mounted) {
     let ballast_bytes = space.f_bavail * space.f_frsize - FREE_BYTES;
     rustix::fs::fallocate(&ballast, rustix::fs::FallocateFlags::empty(), 0, ballast_bytes).expect("ballast");
 
-    let mut log = open(disk);
+    let mut wal = open(disk);
     for round in 0..3 {
         let other = File::create(disk.join("other")).expect("a file");
-        append_until_full(&log);
-        let end = log.end_offset();
-        assert!(end.0 - log.start_offset().0 > 20, "round {round} ends at {end}");
+        append_until_full(&wal);
+        let end = wal.offsets().end;
+        assert!(end - wal.offsets().start > 20, "round {round} ends at {end}");
 
         // These steps remove no segment, so they bring no space.
         for _ in 0..8 {
-            let start = log.start_offset() + 1;
+            let start = wal.offsets().start + 1;
             take_the_rest(&other);
-            free(&log, start);
+            block_on(wal.save_state(start.to_be_bytes())).expect("the state is saved");
+            take_the_rest(&other);
+            purge(&wal, start);
 
             take_the_rest(&other);
-            log.close_blocking().expect("a close");
+            block_on(wal.close()).expect("a close");
             take_the_rest(&other);
-            log = open(disk);
-            assert_eq!((log.start_offset(), log.end_offset()), (start, end));
-            assert_eq!(replayed(&log), end.0 - start.0);
+            wal = open(disk);
+            assert_eq!(wal.offsets(), start..end);
+            assert_eq!(wal.state().as_deref(), Some(&start.to_be_bytes()[..]));
+            assert_eq!(replayed(&wal), end - start);
         }
 
-        free(&log, end);
-        log.append_records_and_wait(log.last_epoch(), ["there is room again"]).expect("an append");
+        purge(&wal, end);
+        wal.append_blocking(["there is room again"]).expect("an append");
         drop(other);
         fs::remove_file(disk.join("other")).expect("a removal");
     }
-    log.close_blocking().expect("a close");
+    block_on(wal.close()).expect("a close");
 }
 
 fn run(mount: fn(&Path, &Path) -> Result<Mounted, NotRun>) {
@@ -96,16 +101,16 @@ fn run(mount: fn(&Path, &Path) -> Result<Mounted, NotRun>) {
 }
 
 #[test]
-fn a_log_that_is_alone_drains_on_a_full_tmpfs() {
+fn a_wal_drains_on_a_full_tmpfs() {
     run(|_, at| Mounted::tmpfs(8 << 10, at));
 }
 
 #[test]
-fn a_log_that_is_alone_drains_on_a_full_ext4() {
+fn a_wal_drains_on_a_full_ext4() {
     run(|image, at| make_ext4(image, 16).and_then(|()| Mounted::ext4(image, at, "data=ordered")));
 }
 
 #[test]
-fn a_log_that_is_alone_drains_on_a_full_xfs() {
+fn a_wal_drains_on_a_full_xfs() {
     run(|image, at| make_xfs(image).and_then(|()| Mounted::xfs(image, at)));
 }
