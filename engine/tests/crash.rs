@@ -20,6 +20,11 @@ fn sample<T>(cases: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
     cases.into_iter().step_by(if takes_all() { 1 } else { 7 })
 }
 
+/// Tries all cases, prints each violation, and returns the first.
+fn print_each(results: impl Iterator<Item = Option<Violation>>) -> Option<Violation> {
+    results.flatten().inspect(|violation| println!("{violation}")).reduce(|first, _| first)
+}
+
 fn expect_none(what: &str, tally: &Tally, violation: Option<Violation>) {
     println!("{what}: {tally}");
     if let Some(violation) = violation {
@@ -69,11 +74,11 @@ fn a_member_that_upgrades_or_learns_its_cluster_id_has_the_old_state_or_the_new_
 }
 
 #[test]
-fn each_call_of_a_raft_store_survives_a_power_cut_at_every_moment() {
+fn each_call_of_a_store_survives_a_power_cut_at_every_moment() {
     let (cases, bounds) =
         if takes_all() { (Case::all(), store::THOROUGH) } else { (Case::first_round(), store::QUICK) };
     let mut tally = Tally::default();
-    let violation = cases.iter().find_map(|case| store::cut_power(case, bounds, &mut tally));
+    let violation = print_each(cases.iter().map(|case| store::cut_power(case, bounds, &mut tally)));
     expect_none("calls of a store", &tally, violation);
 
     println!("{:?}", tally.events);
@@ -81,14 +86,34 @@ fn each_call_of_a_raft_store_survives_a_power_cut_at_every_moment() {
 }
 
 #[test]
-fn each_call_of_a_raft_store_survives_the_failure_of_every_step() {
+fn each_call_of_a_store_survives_the_failure_of_every_step() {
+    let cases = Case::first_round().into_iter().step_by(if takes_all() { 1 } else { 17 });
     let mut tally = Tally::default();
-    let violation = sample(Case::first_round()).find_map(|case| store::fail_steps(&case, &mut tally));
+    let violation = print_each(cases.map(|case| store::fail_steps(&case, &mut tally)));
     expect_none("failed steps of a store", &tally, violation);
 }
 
 #[test]
-fn each_mistake_in_a_call_of_a_raft_store_is_found() {
+fn the_first_open_of_a_store_survives_a_power_cut_at_every_moment() {
+    let mut tally = Tally::default();
+    let violation = print_each(
+        sample(0..store::FIRST_OPENS.len())
+            .map(|number| store::first_open(number, store::QUICK, takes_all(), &mut tally)),
+    );
+    expect_none("first opens of a store", &tally, violation);
+}
+
+#[test]
+fn a_store_keeps_what_was_acknowledged_through_many_lives() {
+    let mut tally = Tally::default();
+    let violation = print_each(
+        each_seed(0..if takes_all() { 2000 } else { 12 }).map(|seed| store::lives(seed, &mut tally)),
+    );
+    expect_none("lives of a store", &tally, violation);
+}
+
+#[test]
+fn each_mistake_in_a_call_of_a_store_is_found() {
     let mut missed = Vec::new();
     for (subject, mistake) in STORE_MISTAKES {
         match store::find(*subject, mistake, &mut Tally::default()) {
@@ -100,7 +125,7 @@ fn each_mistake_in_a_call_of_a_raft_store_is_found() {
 
     // The layer that makes the mistakes must not be what is found.
     let mut tally = Tally::default();
-    let violation = store::find(store::Subject::FreeBefore, &NO_MISTAKE, &mut tally);
+    let violation = store::find(store::Subject::Truncate, &NO_MISTAKE, &mut tally);
     expect_none("no mistake", &tally, violation);
 }
 
@@ -124,7 +149,7 @@ fn survival_of_a_power_cut_needs_no_repair() {
 
 fn expect_survival(property: fn(u64, &mut Results)) {
     let mut results = Results::default();
-    each_seed(0..6).for_each(|seed| property(seed, &mut results));
+    each_seed(0..8).for_each(|seed| property(seed, &mut results));
 
     println!("{results}");
     assert!(results.violations.is_empty(), "{}", results.violations.join("\n"));

@@ -106,54 +106,32 @@ pub const MISTAKES: &[Mistake] = &[
     ),
 ];
 
-/// The mistakes of the [store of a Raft library](super::store). Each is made only during its call.
+/// The mistakes of a [store](super::store). Each is made only during its call.
 pub const STORE_MISTAKES: &[(Subject, Mistake)] = &[
-    (Subject::AppendEntries, Mistake::new("entries are not synced", Op::Sync, ".log", Skipped)),
+    (Subject::Append, Mistake::new("entries are not synced", Op::Sync, ".log", Skipped)),
     (
-        Subject::AppendEntries,
+        Subject::Append,
         Mistake::new("the name of a new segment is not synced", Op::SyncDir, "", Skipped)
             .covering(Covers::Done(Op::Create, ".log")),
     ),
-    (Subject::AppendEntries, Mistake::new("a first index above 0 is not synced", Op::Sync, ".part", Skipped)),
+    (Subject::Append, RECORD_NOT_SYNCED),
     (
-        Subject::TruncateTo,
+        Subject::Truncate,
         Mistake::new("a shortened segment is not synced", Op::Sync, ".log", Skipped)
             .covering(Covers::Done(Op::SetLen, ".log")),
     ),
-    (Subject::TruncateTo, Mistake::new("the newer segments stay", Op::Remove, ".log", Skipped)),
+    (Subject::Truncate, Mistake::new("the newer segments stay", Op::Remove, ".log", Skipped)),
+    (Subject::Truncate, RECORD_NOT_SYNCED),
+    (Subject::Purge, RECORD_NOT_SYNCED),
+    (Subject::SaveState, RECORD_NOT_SYNCED),
+    (Subject::SaveState, Mistake::new("a larger file is not synced", Op::Sync, STATE_RECORD_TMP, Skipped)),
     (
-        Subject::TruncateTo,
-        Mistake::new("entries go before the lower end is durable", Op::SyncDir, "", Skipped)
-            .covering(Covers::Done(Op::Rename, "kraftlog.state.tmp")),
+        Subject::SaveState,
+        Mistake::new("the name of a larger file is not synced", Op::SyncDir, "", Skipped)
+            .covering(Covers::Done(Op::Rename, STATE_RECORD_TMP)),
     ),
-    (Subject::FreeBefore, Mistake::new("the empty snapshot is not synced", Op::Sync, ".part", Skipped)),
-    (Subject::FreeBefore, Mistake::new("no name is synced", Op::SyncDir, PARTITION_DIR, Skipped)),
-    (Subject::StartAt, Mistake::new("the empty snapshot is not synced", Op::Sync, ".part", Skipped)),
-    (
-        Subject::StartAt,
-        Mistake::new("the snapshot gets its name before the intent is durable", Op::SyncDir, "", Skipped)
-            .covering(Covers::Done(Op::Rename, "kraftlog.state.tmp")),
-    ),
-    (
-        Subject::StartAt,
-        Mistake::new("the old log goes before the snapshot has a durable name", Op::SyncDir, "", Skipped)
-            .covering(Covers::Done(Op::Rename, ".part")),
-    ),
-    (Subject::StoreOwnState, Mistake::new("the state is not synced", Op::Sync, OWN_STATE_TMP, Skipped)),
-    (
-        Subject::StoreOwnState,
-        Mistake::new("the state is renamed before its sync", Op::Sync, OWN_STATE_TMP, DoneAfter(Op::Rename)),
-    ),
-    (
-        Subject::StoreOwnState,
-        Mistake::new("the name of the state is not synced", Op::SyncDir, "", Skipped)
-            .covering(Covers::Done(Op::Rename, OWN_STATE_TMP)),
-    ),
+    (Subject::Snapshot, RECORD_NOT_SYNCED),
     (Subject::Snapshot, Mistake::new("the bytes are not synced", Op::Sync, ".part", Skipped)),
-    (
-        Subject::Snapshot,
-        Mistake::new("the file is renamed before its sync", Op::Sync, ".part", DoneAfter(Op::Rename)),
-    ),
     (
         Subject::Snapshot,
         Mistake::new("the name is not synced", Op::SyncDir, "", Skipped)
@@ -161,12 +139,15 @@ pub const STORE_MISTAKES: &[(Subject, Mistake)] = &[
     ),
 ];
 
+const RECORD_NOT_SYNCED: Mistake =
+    Mistake::new("the state record is not synced", Op::Sync, "kraftlog.own-state", Skipped);
+
 /// For comparison: the same layer, and no step is wrong. If the explorations find something here, the layer is
 /// to blame, and what they find with a mistake proves nothing.
 pub const NO_MISTAKE: Mistake = Mistake::new("no mistake", Op::Lock, "", Skipped);
 
 const PARTITION_DIR: &str = "__cluster_metadata-0";
-const OWN_STATE_TMP: &str = "kraftlog.own-state.tmp";
+const STATE_RECORD_TMP: &str = "kraftlog.own-state.tmp";
 /// How the file begins from which format makes the zero checkpoint.
 const ZERO_CHECKPOINT_PART: &str = "00000000000000000000-0000000000-";
 

@@ -11,7 +11,7 @@
 //! - [`identity`]: format, start, and learning the cluster id, with crashes and faults at every step.
 //! - [`repair`]: a repair and its undo, likewise.
 //! - [`cluster_id`]: a `Member` puts the cluster id into the log or learns it, with crashes at every step.
-//! - [`store`]: the calls of a Raft library, with crashes and faults at every step.
+//! - [`store`]: the calls of a `RaftStore` and a `Wal`, with crashes and faults at every step.
 //! - [`survival`]: whole programs after a kill and one fault of the disk, and after power cuts with batches inside records.
 //! - [`mistakes`]: the same with an injected mistake, to prove that the tests find it.
 //!

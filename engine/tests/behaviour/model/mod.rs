@@ -1,5 +1,5 @@
 //! Random operations on a log and on a plain list of batches, which must agree after each operation and each restart.
-//! `store.rs` has the calls of a Raft library.
+//! `store.rs` has the calls of a `RaftStore` and a `Wal`.
 //!
 //! `SEEDS=0..200` tries 200 sequences instead of 40. A failure prints the seed and the shortest sequence that was found.
 

@@ -25,7 +25,7 @@ pub(super) struct Node<'a> {
     pub(super) effective: BTreeSet<String>,
 }
 
-pub(super) async fn open(place: &Place, config: &LogConfig) -> Result<MetadataLog, String> {
+async fn open(place: &Place, config: &LogConfig) -> Result<MetadataLog, String> {
     let dir = MetadataDir::with_rt(place.path(), Arc::clone(&place.rt), place.backend.clone()).await;
     let dir = dir.map_err(|error| format!("the directory: {}", chain(&error)))?;
     let opened = MetadataLog::open(dir, config.clone()).await;

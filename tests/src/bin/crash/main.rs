@@ -9,7 +9,9 @@
 //! crash --mistakes [--threads N]                        checks that every injected mistake is found
 //! crash --scenario NAME [--faults]                      one scenario, as a violation names it
 //! crash --identity N                                    one story of format and start, likewise
-//! crash --store N [--faults]                            one call of a Raft library on one log, likewise
+//! crash --store N [--faults]                            one call on one store, likewise
+//! crash --store-open N                                  the first open of one store, likewise
+//! crash --store-lives N                                 one random history of a store, likewise
 //! crash --loader                                        a node with a loader
 //! crash --cluster-id                                    a member upgrades to the cluster id, or learns it
 //! crash --repair                                        repairs and their undo, which no other form explores
@@ -51,6 +53,8 @@ struct Args {
     quorums: Option<u64>,
     identity: Option<usize>,
     store: Option<store::Case>,
+    store_open: Option<usize>,
+    store_lives: Option<u64>,
     loader: bool,
     cluster_id: bool,
     repair: bool,
@@ -62,7 +66,7 @@ fn main() -> ExitCode {
         Ok(args) => args,
         Err(message) => {
             eprintln!(
-                "{message}\nusage: crash [--seed N] [--seconds N] [--threads N] [--save DIR] [--exhaustive | --part K/N | --quick | --mistakes | --scenario NAME [--faults] | --identity N | --store N [--faults] | --loader | --cluster-id | --repair | --history N | --quorums N | --quorum N]"
+                "{message}\nusage: crash [--seed N] [--seconds N] [--threads N] [--save DIR] [--exhaustive | --part K/N | --quick | --mistakes | --scenario NAME [--faults] | --identity N | --store N [--faults] | --store-open N | --store-lives N | --loader | --cluster-id | --repair | --history N | --quorums N | --quorum N]"
             );
             return ExitCode::from(2);
         }
@@ -88,6 +92,10 @@ fn main() -> ExitCode {
         } else {
             store::cut_power(case, store::THOROUGH, &mut tally)
         }
+    } else if let Some(number) = args.store_open {
+        store::first_open(number, store::THOROUGH, true, &mut tally)
+    } else if let Some(seed) = args.store_lives {
+        store::lives(seed, &mut tally)
     } else if args.loader {
         loader::explore(&mut tally)
     } else if args.cluster_id {
@@ -291,6 +299,8 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<Args, String> {
         quorums: None,
         identity: None,
         store: None,
+        store_open: None,
+        store_lives: None,
         loader: false,
         cluster_id: false,
         repair: false,
@@ -313,6 +323,12 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<Args, String> {
                 let case = at.and_then(|at| cases.get(at)).cloned();
                 args.store = Some(case.ok_or(format!("there are {} cases", cases.len()))?);
             }
+            "--store-open" => {
+                let (count, at) = (store::FIRST_OPENS.len(), usize::try_from(number(value()?)?).ok());
+                args.store_open =
+                    Some(at.filter(|at| *at < count).ok_or(format!("there are {count} opens"))?);
+            }
+            "--store-lives" => args.store_lives = Some(number(value()?)?),
             "--loader" => args.loader = true,
             "--cluster-id" => args.cluster_id = true,
             "--repair" => args.repair = true,

@@ -1,28 +1,31 @@
-//! The logs from which the exploration starts, and the calls that it interrupts in each.
+//! The stores from which the exploration starts, and the calls that it interrupts in each.
 
-use super::reference::{Blob, Call, Entry, Store};
-use crate::crash::{LATENCIES, configs};
-use kraftlog::LogConfig;
-use kraftlog_io::sim::{FileSystem, Latency};
+use super::reference::{Blob, Call, Entry, Kind, Store};
+use super::run::{Setting, VARIANTS};
+
+/// A few entries, and no index entry.
+pub(super) const SMALL_SEGMENT: u64 = 1500;
+/// Several index entries.
+pub(super) const LARGE_SEGMENT: u64 = 20_000;
 
 /// The call that a case interrupts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Subject {
-    /// `append_entries`.
-    AppendEntries,
+    /// An append.
+    Append,
     /// `truncate_to`.
-    TruncateTo,
-    /// `free_before`.
-    FreeBefore,
-    /// `start_at`.
-    StartAt,
-    /// `store_own_state`.
-    StoreOwnState,
-    /// A snapshot of own bytes, written or received.
+    Truncate,
+    /// A purge.
+    Purge,
+    /// A hard state, or the state of a WAL.
+    SaveState,
+    /// A snapshot.
     Snapshot,
+    /// `close`, and the next open.
+    Reopen,
 }
 
-/// One call on one log.
+/// One call on one store.
 #[derive(Debug, Clone)]
 pub struct Case {
     /// Its place in [`Case::all`].
@@ -31,144 +34,159 @@ pub struct Case {
     pub subject: Subject,
     pub(super) before: Vec<Call>,
     pub(super) call: Call,
-    pub(super) setting: usize,
+    pub(super) setting: Setting,
     /// The disk has no free byte when the call begins.
     pub(super) is_disk_full: bool,
 }
 
-/// Each kind of preallocation, with and without latency. One setting writes and syncs in one step, and one has the rules of ext4.
-const SETTINGS: usize = 8;
-
 impl Case {
-    /// Each call on each log that it changes. The first round gives the settings to the cases in turn. The later rounds give each case the others.
+    /// Each call on each store that it changes. The first round gives the variants to the cases in turn. The later rounds give each
+    /// case the others. Every second round lets the store rest before the call if the first one does not, and the other way round.
     pub fn all() -> Vec<Case> {
-        let one = Case::first_round();
-        let round = |round: usize| {
-            one.iter().map(move |case| Case { setting: (case.setting + round) % SETTINGS, ..case.clone() })
-        };
-        (0..SETTINGS).flat_map(round).enumerate().map(|(number, case)| Case { number, ..case }).collect()
+        let cases = (0..VARIANTS).flat_map(Case::round);
+        cases.enumerate().map(|(number, case)| Case { number, ..case }).collect()
     }
 
-    /// Each call on each log that it changes, with one setting.
+    /// Each call on each store that it changes, with one variant.
     pub fn first_round() -> Vec<Case> {
+        Case::round(0)
+    }
+
+    fn round(round: usize) -> Vec<Case> {
         let mut cases = Vec::new();
-        for before in logs() {
-            let mut store = Store::default();
+        for (kind, segment_bytes, before) in stores() {
+            let mut store = Store::new(kind);
             before.iter().for_each(|call| assert!(store.apply(call).0.is_ok(), "{call:?} is refused"));
 
             for (subject, call) in calls(&store) {
                 let mut after = store.clone();
-                if after.apply(&call).0.is_err() || after == store {
+                if after.apply(&call).0.is_err() || (after == store && subject != Subject::Reopen) {
                     continue;
                 }
 
-                let makes_room = matches!(call, Call::FreeBefore(_) | Call::WriteSnapshot(..));
-                let also_full = (makes_room && store.start == 0).then_some(true);
+                let also_full =
+                    (works_on_full_disk(&call) && store.start == 0 && store.end() > 0).then_some(true);
                 for is_disk_full in [false].into_iter().chain(also_full) {
-                    let (number, before, call) = (cases.len(), before.clone(), call.clone());
-                    cases.push(Case {
-                        number,
-                        subject,
-                        before,
-                        call,
-                        setting: number % SETTINGS,
-                        is_disk_full,
-                    });
+                    let number = cases.len();
+                    let setting = Setting { kind, segment_bytes, variant: (number + round) % VARIANTS };
+                    let rest = (number / 3 + round).is_multiple_of(2).then_some(Call::Rest);
+                    let before = before.iter().cloned().chain(rest).collect();
+                    cases.push(Case { number, subject, before, call: call.clone(), setting, is_disk_full });
                 }
             }
         }
         cases
     }
-
-    /// Segments of a few entries.
-    pub(super) fn config(&self) -> LogConfig {
-        let mut config = LogConfig::for_own_records();
-        config.segment_bytes_max = 1500;
-        config.preallocation = configs()[self.setting % 4].preallocation;
-        config
-    }
-
-    pub(super) fn latency(&self) -> Latency {
-        LATENCIES[self.setting / 4]
-    }
-
-    pub(super) fn writes_in_one_step(&self) -> bool {
-        self.setting == 0
-    }
-
-    pub(super) fn file_system(&self) -> FileSystem {
-        if self.setting == 7 { FileSystem::Ext4 } else { FileSystem::Weak }
-    }
 }
 
-fn entries(seed: u8, shapes: &[(i32, usize)]) -> Vec<Entry> {
-    shapes.iter().zip(seed..).map(|((epoch, len), seed)| (*epoch, Blob::new(seed, *len))).collect()
+fn works_on_full_disk(call: &Call) -> bool {
+    !matches!(call, Call::Append(..) | Call::AppendAnd(..) | Call::Reopen)
 }
 
-/// The calls that make each log.
-fn logs() -> [Vec<Call>; 5] {
-    // Four segments of three entries.
-    let long = [
-        Call::Append(0, entries(10, &[(0, 0), (0, 500), (1, 500)])),
-        Call::Append(3, entries(20, &[(1, 500), (1, 0), (1, 500)])),
-        Call::StoreState(Blob::new(1, 20)),
-        Call::Append(6, entries(30, &[(1, 500), (3, 500), (3, 0)])),
-        Call::Append(9, entries(40, &[(3, 500), (5, 30), (5, 500)])),
+fn entries(kind: Kind, seed: u8, shapes: &[(u64, usize)]) -> Vec<Entry> {
+    let term = |term: u64| if kind == Kind::Wal { 0 } else { term };
+    shapes.iter().zip(seed..).map(|((given, len), seed)| (term(*given), Blob::new(seed, *len))).collect()
+}
+
+/// Four appends of three entries, each of which fills a small segment if `len` is 500.
+fn long(kind: Kind, len: usize, then: &[Call]) -> Vec<Call> {
+    let appends = [
+        Call::Append(0, entries(kind, 10, &[(0, 0), (0, len), (1, len)])),
+        Call::Append(3, entries(kind, 20, &[(1, len), (1, 0), (1, len)])),
+        Call::SaveState(Blob::new(1, 20)),
+        Call::Append(6, entries(kind, 30, &[(1, len), (3, len), (3, 0)])),
+        Call::Append(9, entries(kind, 40, &[(3, len), (5, 30), (5, len)])),
     ];
-    let own_snapshot = Call::WriteSnapshot(2, vec![Blob::new(2, 100)]);
-    [
-        Vec::new(),
-        // It has begun above 0, and has only epoch 0.
-        vec![Call::Append(7, entries(10, &[(0, 0), (0, 40), (0, 0)])), Call::Commit(10)],
-        [&long[..], &[Call::Commit(4)]].concat(),
-        [&long[..], &[Call::Commit(7), Call::FreeBefore(2)]].concat(),
-        [&long[..], &[Call::Commit(7), own_snapshot, Call::WriteSnapshot(4, vec![Blob::new(3, 600)])]]
-            .concat(),
-    ]
+    [&appends[..], then].concat()
 }
 
-/// The calls to try on a log. It may refuse some.
-fn calls(store: &Store) -> Vec<(Subject, Call)> {
-    let (end, epoch, committed) = (store.end(), store.last_epoch(), store.committed);
-    let in_log = |end: i64| (end, store.epoch_at(end - 1).unwrap_or(0));
-    let more = || entries(50, &[(epoch, 0), (epoch, 600), (epoch + 1, 0), (epoch + 2, 90)]);
-    let queued = |call| Call::AppendAnd(end, more(), Box::new(call));
+/// The size of the segments of each store, and the calls that make it.
+fn stores() -> Vec<(Kind, u64, Vec<Call>)> {
+    use Kind::{RaftStore, Wal};
+    let snapshot = |id| Call::WriteSnapshot(id, Blob::new(2, 10), vec![Blob::new(3, 600)]);
+    let above_zero = Call::Append(7, entries(RaftStore, 10, &[(0, 0), (0, 40), (0, 0)]));
 
     vec![
-        (Subject::AppendEntries, Call::Append(end, more())),
-        (Subject::AppendEntries, Call::Append(end + 5, more())),
-        (Subject::TruncateTo, Call::TruncateTo(end - 1)),
-        (Subject::TruncateTo, Call::TruncateTo(committed)),
-        (Subject::TruncateTo, queued(Call::TruncateTo(end + 1))),
-        (Subject::FreeBefore, Call::FreeBefore(end)),
-        // No segment goes.
-        (Subject::FreeBefore, Call::FreeBefore(store.start + 1)),
-        (Subject::StartAt, Call::StartAt(in_log(end))),
-        (Subject::StartAt, Call::StartAt((end + 3, epoch))),
-        // The log has an older epoch there, and a newer one later.
-        (Subject::StartAt, Call::StartAt((9, 4))),
-        // It has a newer epoch there.
-        (Subject::StartAt, Call::StartAt((9, 2))),
-        (Subject::StoreOwnState, Call::StoreState(Blob::new(60, 700))),
-        (Subject::Snapshot, Call::WriteSnapshot(committed, vec![Blob::new(70, 900), Blob::new(71, 5)])),
-        (Subject::Snapshot, Call::ReceiveSnapshot((end + 3, epoch + 1), 40)),
+        (RaftStore, SMALL_SEGMENT, Vec::new()),
+        (RaftStore, SMALL_SEGMENT, vec![above_zero, Call::Commit(8)]),
+        (RaftStore, SMALL_SEGMENT, long(RaftStore, 500, &[Call::Commit(4)])),
+        (
+            RaftStore,
+            SMALL_SEGMENT,
+            long(RaftStore, 500, &[snapshot((4, 1)), Call::Purge((2, 0)), Call::Commit(7)]),
+        ),
+        // The close writes the index entries.
+        (
+            RaftStore,
+            LARGE_SEGMENT,
+            long(RaftStore, 2200, &[Call::Purge((1, 0)), Call::Reopen, Call::Commit(4)]),
+        ),
+        (Wal, SMALL_SEGMENT, Vec::new()),
+        (Wal, SMALL_SEGMENT, long(Wal, 500, &[])),
+        (Wal, SMALL_SEGMENT, long(Wal, 500, &[snapshot((7, 0)), Call::Purge((2, 0))])),
     ]
 }
 
-/// What a Raft library does next: it repeats the call that was interrupted, and then needs each of the others.
+/// The calls to try on a store. It may refuse some.
+fn calls(store: &Store) -> Vec<(Subject, Call)> {
+    let (kind, end, term) = (store.kind, store.end(), store.last_term());
+    let in_log = |end: u64| (end.max(1), store.term_before(end).unwrap_or(0));
+    let more = || entries(kind, 50, &[(term, 0), (term, 600), (term + 1, 0), (term + 2, 90)]);
+    let queued = |call| Call::AppendAnd(end, more(), Box::new(call));
+    let snapshot =
+        |id| Call::WriteSnapshot(id, Blob::new(72, 30), vec![Blob::new(70, 900), Blob::new(71, 5)]);
+
+    let mut calls = vec![
+        (Subject::Append, Call::Append(end, more())),
+        // With a snapshot, it stops there.
+        (Subject::Purge, Call::Purge(in_log(end))),
+        // No segment goes. In a WAL, the new start is inside a batch.
+        (Subject::Purge, Call::Purge(in_log(store.start + 1))),
+        (Subject::SaveState, Call::SaveState(Blob::new(60, 700))),
+        // It outgrows the file of the state record.
+        (Subject::SaveState, Call::SaveState(Blob::new(61, 5000))),
+        (Subject::SaveState, queued(Call::SaveState(Blob::new(62, 10)))),
+        (Subject::Snapshot, snapshot(in_log(end.min(8)))),
+        (Subject::Reopen, Call::Reopen),
+    ];
+    if let Some(id) = store.snapshot_id() {
+        calls.push((Subject::Snapshot, snapshot(id)));
+        calls.push((Subject::Snapshot, Call::WriteSnapshot(in_log(end), Blob::default(), Vec::new())));
+    }
+
+    if kind == Kind::RaftStore {
+        calls.extend([
+            (Subject::Append, Call::Append(end + 5, more())),
+            (Subject::Truncate, Call::TruncateTo(end.saturating_sub(1))),
+            (Subject::Truncate, Call::TruncateTo(store.committed)),
+            (Subject::Truncate, queued(Call::TruncateTo(end + 1))),
+            // These discard the log: it is too short, or has an older or a newer term there.
+            (Subject::Purge, Call::Purge((end + 3, term))),
+            (Subject::Purge, Call::Purge((9, 4))),
+            (Subject::Snapshot, snapshot((end + 3, term + 1))),
+            (Subject::Snapshot, snapshot((10, 3))),
+            (Subject::Snapshot, snapshot((11, 4))),
+        ]);
+    }
+    calls
+}
+
+/// What a program does next: it repeats the call that was interrupted, and then needs each of the others.
 pub(super) fn afterwards(interrupted: &Call, found: &Store) -> Vec<Call> {
     let mut store = found.clone();
     let _ = store.apply(interrupted);
-    let (end, epoch) = (store.end(), store.last_epoch());
+    let (kind, end, term) = (store.kind, store.end(), store.last_term());
 
-    vec![
+    let mut calls = vec![
         interrupted.clone(),
-        Call::Append(end, entries(80, &[(epoch, 30), (epoch + 1, 0), (epoch + 1, 200)])),
+        Call::Append(end, entries(kind, 80, &[(term, 4200), (term + 1, 0), (term + 1, 200)])),
         Call::TruncateTo(end + 1),
-        Call::StoreState(Blob::new(90, 10)),
-        Call::Append(end + 1, entries(100, &[(epoch + 2, 0)])),
+        Call::SaveState(Blob::new(90, 10)),
+        Call::Append(end + 1, entries(kind, 100, &[(term + 2, 0)])),
         Call::Commit(end + 1),
-        Call::WriteSnapshot(end + 1, vec![Blob::new(110, 50)]),
-        Call::FreeBefore(end + 1),
-    ]
+        Call::WriteSnapshot((end + 1, term), Blob::new(111, 5), vec![Blob::new(110, 50)]),
+        Call::PurgeToSnapshot,
+    ];
+    calls.retain(|call| kind == Kind::RaftStore || !matches!(call, Call::TruncateTo(_) | Call::Commit(_)));
+    calls
 }

@@ -1,10 +1,20 @@
-//! What the store of a Raft library is: a list of entries, some snapshots, and a small state.
+//! What a store is: a list of entries, one snapshot, and a small state.
 //!
-//! The rules are the documented ones of [`kraftlog::MetadataLog`]. The model test of the log uses them, too.
+//! The rules are the documented ones of [`kraftlog::RaftStore`] and [`kraftlog::Wal`]. The model test uses them, too.
 
-use crate::support::snapshots::numbered;
 use bytes::Bytes;
 use std::fmt;
+
+const STATE_BYTES_MAX: usize = 1 << 20;
+
+/// The type that opens a directory.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Kind {
+    /// [`kraftlog::RaftStore`].
+    RaftStore,
+    /// [`kraftlog::Wal`]. In the reference, its terms and its commit index are always 0.
+    Wal,
+}
 
 /// Bytes that print as their length and their first byte.
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
@@ -13,7 +23,8 @@ pub struct Blob(pub Bytes);
 impl Blob {
     /// Bytes that differ with the seed, and with their position.
     pub fn new(seed: u8, len: usize) -> Blob {
-        Blob((0..251).map(|at| seed.wrapping_add(at)).cycle().take(len).collect())
+        let period = Vec::from_iter((0..251).map(|at| seed.wrapping_add(at)));
+        Blob(Bytes::from(period.repeat(len.div_ceil(period.len()))).slice(..len))
     }
 }
 
@@ -24,83 +35,103 @@ impl fmt::Debug for Blob {
     }
 }
 
-/// An epoch, and the bytes of the caller.
-pub type Entry = (i32, Blob);
+/// A term, and the bytes of the caller.
+pub type Entry = (u64, Blob);
 
-/// The end offset of a snapshot, and its epoch.
-pub type Id = (i64, i32);
+/// The index after an entry, and the term of that entry. In a Raft store, the first number is at least 1.
+pub type Id = (u64, u64);
 
-/// The offset that a call returns, or 0. A refusal is the name of the error, or of its kind.
-pub type Answer = Result<i64, &'static str>;
+/// The new end after an append, the new start after a purge, or else 0. A refusal is the name of its `StoreError`.
+pub type Answer = Result<u64, &'static str>;
 
-/// One call of the log.
+/// One call of a store.
 #[derive(Debug, Clone)]
 pub enum Call {
-    /// `append_entries` from this offset on, until they are durable.
-    Append(i64, Vec<Entry>),
+    /// Appends from this index on, and waits until that is durable. A WAL ignores the index.
+    Append(u64, Vec<Entry>),
     /// The same, with another call while the entries are queued.
-    AppendAnd(i64, Vec<Entry>, Box<Call>),
-    /// `update_high_watermark`.
-    Commit(i64),
-    /// `truncate_to`.
-    TruncateTo(i64),
-    /// `free_before`.
-    FreeBefore(i64),
-    /// `start_at`.
-    StartAt(Id),
-    /// `store_own_state`.
-    StoreState(Blob),
-    /// `create_snapshot` at this offset, with one `write_all` for each part. At least one part has bytes.
-    WriteSnapshot(i64, Vec<Blob>),
-    /// `store_snapshot` without a leader, of a file with this many records, at least one.
-    ReceiveSnapshot(Id, u16),
+    AppendAnd(u64, Vec<Entry>, Box<Call>),
+    /// Commits the entries below this index, which is at least 1. Only for a Raft store.
+    Commit(u64),
+    /// `truncate_to`. Only for a Raft store.
+    TruncateTo(u64),
+    /// `purge`, or `purge_before`.
+    Purge(Id),
+    /// `purge_to_snapshot`.
+    PurgeToSnapshot,
+    /// `save_hard_state`, or `save_state`.
+    SaveState(Blob),
+    /// `create_snapshot` with this metadata, one `write_all` for each part, and `freeze`. A WAL has no metadata.
+    WriteSnapshot(Id, Blob, Vec<Blob>),
+    /// No call for so long that `kraftlog.state` is renewed. Only on a simulated machine.
+    Rest,
+    /// `close`, and the next open.
+    Reopen,
 }
 
-/// Everything that a log shows to a Raft library.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
+/// The newest snapshot.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct Snapshot {
+    pub(super) id: Id,
+    pub(super) metadata: Blob,
+    pub(super) bytes: Blob,
+}
+
+/// Everything that a store shows.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Store {
-    /// The offset of the first entry.
-    pub start: i64,
+    /// Its type.
+    pub kind: Kind,
+    /// The index of the first entry.
+    pub start: u64,
+    /// The term of the entry before the start, or 0.
+    pub start_term: u64,
     /// From the start on.
     pub entries: Vec<Entry>,
-    /// With their bytes, oldest first. Unless the log starts at 0, the first one ends at its start.
-    pub snapshots: Vec<(Id, Blob)>,
-    /// The state of the caller.
+    /// The newest one.
+    pub snapshot: Option<Snapshot>,
+    /// The hard state, or the state of a WAL.
     pub state: Option<Blob>,
-    /// The high watermark.
-    pub committed: i64,
+    /// The entries below this index are committed.
+    pub committed: u64,
+    /// A crash leaves at least this value of `committed`. No call shows it.
+    pub(super) durably_committed: u64,
 }
 
 impl Store {
-    /// The offset after the last entry.
-    pub fn end(&self) -> i64 {
-        self.start + self.entries.len() as i64
+    /// That of a new directory.
+    pub fn new(kind: Kind) -> Store {
+        let (entries, snapshot, state) = (Vec::new(), None, None);
+        Store { kind, start: 0, start_term: 0, entries, snapshot, state, committed: 0, durably_committed: 0 }
     }
 
-    /// The epoch of an entry, also of the last one before the start.
-    pub fn epoch_at(&self, offset: i64) -> Option<i32> {
-        match usize::try_from(offset - self.start) {
-            Ok(at) => self.entries.get(at).map(|(epoch, _)| *epoch),
-            Err(_) => self.ids().find(|(end, _)| *end == self.start && *end == offset + 1).map(|id| id.1),
+    /// The index after the last entry.
+    pub fn end(&self) -> u64 {
+        self.start + self.entries.len() as u64
+    }
+
+    /// The term of the entry before `end`, also of the last purged one.
+    pub fn term_before(&self, end: u64) -> Option<u64> {
+        match end.checked_sub(self.start)? {
+            0 => (end > 0).then_some(self.start_term),
+            count => self.entries.get(count as usize - 1).map(|(term, _)| *term),
         }
     }
 
-    /// The epoch of the last entry, or 0.
-    pub fn last_epoch(&self) -> i32 {
-        self.epoch_at(self.end() - 1).unwrap_or(0)
+    /// The term of the last entry, or 0.
+    pub fn last_term(&self) -> u64 {
+        self.term_before(self.end()).unwrap_or(0)
     }
 
-    /// The end of the newest snapshot, or 0.
-    pub(super) fn snapshot_end(&self) -> i64 {
-        self.ids().next_back().map_or(0, |(end, _)| end)
+    /// The id of the newest snapshot.
+    pub fn snapshot_id(&self) -> Option<Id> {
+        self.snapshot.as_ref().map(|snapshot| snapshot.id)
     }
 
-    fn ids(&self) -> impl DoubleEndedIterator<Item = Id> {
-        self.snapshots.iter().map(|(id, _)| *id)
-    }
-
-    fn has_own_snapshot(&self) -> bool {
-        self.snapshots.iter().any(|(_, bytes)| !bytes.0.is_empty())
+    /// True if the two differ at most in their commit index.
+    pub fn has_content_of(&self, other: &Store) -> bool {
+        (self.start, self.start_term, &self.entries, &self.snapshot, &self.state)
+            == (other.start, other.start_term, &other.entries, &other.snapshot, &other.state)
     }
 
     /// Makes a call. Returns its answer, and each store that a crash during it may leave. The first is the old one.
@@ -108,6 +139,17 @@ impl Store {
         let mut change = Change { passed: vec![self.clone()], store: self };
         let answer = change.apply(call);
         (answer, change.passed)
+    }
+
+    fn make_commit_durable(&mut self) {
+        self.durably_committed = self.committed;
+    }
+
+    fn commit_durably(&mut self, end: u64) {
+        if self.kind == Kind::RaftStore {
+            self.committed = self.committed.max(end);
+            self.durably_committed = self.durably_committed.max(end);
+        }
     }
 }
 
@@ -126,165 +168,137 @@ impl Change<'_> {
 
     fn apply(&mut self, call: &Call) -> Answer {
         match call {
-            Call::Append(first, entries) => self.append(*first, entries),
+            Call::Append(first, entries) => return self.append(*first, entries),
             Call::AppendAnd(first, entries, next) => {
-                self.append(*first, entries).and_then(|_| self.apply(next))
+                return self.append(*first, entries).and_then(|_| self.apply(next));
             }
-            Call::Commit(offset) => Ok(self.commit(*offset)),
-            Call::TruncateTo(offset) => self.truncate_to(*offset),
-            Call::FreeBefore(offset) => Ok(self.free_before(*offset)),
-            Call::StartAt(id) => self.start_at(*id),
-            Call::StoreState(state) if state.0.len() > 1 << 20 => Err("StateTooLarge"),
-            Call::StoreState(state) => {
-                self.step(|store| store.state = Some(state.clone()));
-                Ok(0)
+            Call::Purge(id) => return self.purge(*id),
+            Call::PurgeToSnapshot => {
+                return Ok(self.purge_before(self.store.snapshot_id().unwrap_or_default().0));
             }
-            Call::WriteSnapshot(end, parts) => {
-                let parts = Vec::from_iter(parts.iter().map(|part| &part.0[..]));
-                self.write_snapshot(*end, Blob(parts.concat().into()))
+            Call::Commit(end) => {
+                self.step(|store| store.committed = store.committed.max(store.end().min(*end)))
             }
-            Call::ReceiveSnapshot(id, records) => {
-                self.receive_snapshot(*id, Blob((0..*records).flat_map(numbered).collect()))
+            Call::TruncateTo(index) => self.truncate_to(*index)?,
+            Call::SaveState(state) if state.0.len() > STATE_BYTES_MAX => return Err("StateTooLarge"),
+            Call::SaveState(state) => self.step(|store| {
+                store.state = Some(state.clone());
+                store.make_commit_durable();
+            }),
+            Call::WriteSnapshot(id, metadata, parts) => {
+                let bytes = Blob(Vec::from_iter(parts.iter().map(|part| &part.0[..])).concat().into());
+                let metadata = if self.is_wal() { Blob::default() } else { metadata.clone() };
+                self.write_snapshot(Snapshot { id: *id, metadata, bytes })?;
             }
+            Call::Rest | Call::Reopen => self.step(Store::make_commit_durable),
         }
+        Ok(0)
     }
 
-    fn append(&mut self, first: i64, entries: &[Entry]) -> Answer {
-        let Some((epoch, _)) = entries.first() else { return Err("Empty") };
-        if *epoch < 0 || !entries.is_sorted_by_key(|(epoch, _)| *epoch) {
-            return Err("EpochGoesDown");
+    fn is_wal(&self) -> bool {
+        self.store.kind == Kind::Wal
+    }
+
+    fn append(&mut self, first: u64, entries: &[Entry]) -> Answer {
+        if self.is_wal() {
+            self.step(|store| store.entries.extend_from_slice(entries));
+            return Ok(self.store.end());
+        }
+
+        let Some((term, _)) = entries.first() else { return Ok(first) };
+        if !entries.is_sorted_by_key(|(term, _)| *term) {
+            return Err("TermDecreases");
         }
         if self.store.end() == 0 {
-            self.start_at((first, 0))?;
+            self.purge((first, 0))?;
         }
         if first != self.store.end() {
-            return Err(if first > self.store.end() { "Gap" } else { "Overlap" });
+            return Err("NotNextIndex");
         }
-        if *epoch < self.store.last_epoch() {
-            return Err("EpochGoesDown");
+        if *term < self.store.last_term() {
+            return Err("TermDecreases");
         }
 
         entries.iter().for_each(|entry| self.step(|store| store.entries.push(entry.clone())));
         Ok(self.store.end())
     }
 
-    fn commit(&mut self, offset: i64) -> i64 {
-        self.step(|store| store.committed = store.committed.max(offset.min(store.end())));
-        self.store.committed
-    }
-
     /// A crash can keep the first of the entries that go.
-    fn truncate_to(&mut self, offset: i64) -> Answer {
-        if offset < self.store.committed {
-            return Err("Committed");
+    fn truncate_to(&mut self, index: u64) -> Result<(), &'static str> {
+        let index = index.max(self.store.start);
+        if index < self.store.committed {
+            return Err("ReplacesCommitted");
         }
-        while self.store.end() > offset {
+        while self.store.end() > index {
             self.step(|store| drop(store.entries.pop()));
         }
-        Ok(self.store.end())
+        Ok(())
     }
 
-    fn free_before(&mut self, offset: i64) -> i64 {
-        let offset = offset.min(self.store.committed);
-        if !self.store.has_own_snapshot() {
-            // It is refused if the log has such a snapshot, or a newer one.
-            let _ = self.write_snapshot(offset, Blob::default());
+    fn purge(&mut self, id @ (end, _): Id) -> Answer {
+        if self.is_wal() && end > self.store.end() {
+            return Err("BeyondEnd");
         }
 
-        let newest = self.store.ids().rfind(|(end, _)| *end <= offset);
-        if let Some((end, _)) = newest {
+        let limit = self.store.snapshot_id().map_or(end, |(limit, _)| limit);
+        if end <= limit && self.lacks(id) {
+            self.restart(id, None)?;
+        }
+        Ok(self.purge_before(end.min(limit)))
+    }
+
+    fn purge_before(&mut self, end: u64) -> u64 {
+        if end > self.store.start {
             self.step(|store| {
+                store.start_term = store.term_before(end).expect("the log has that entry");
                 store.entries.drain(..(end - store.start) as usize);
-                store.snapshots.retain(|((other, _), _)| *other >= end);
                 store.start = end;
+                store.commit_durably(end);
+                store.make_commit_durable();
             });
         }
         self.store.start
     }
 
-    fn start_at(&mut self, (end, epoch): Id) -> Answer {
-        let store = &*self.store;
-        if end <= store.start {
-            return Ok(store.start);
+    fn write_snapshot(&mut self, snapshot: Snapshot) -> Result<(), &'static str> {
+        let id @ (end, _) = snapshot.id;
+        if self.is_wal() && end < self.store.start {
+            return Err("Purged");
         }
-        if store.epoch_at(end - 1) == Some(epoch) {
-            self.commit(end);
-            return Ok(self.free_before(end));
-        }
-        if store.has_own_snapshot() {
-            return Err("WouldLoseState");
+        if self.is_wal() && end > self.store.end() {
+            return Err("BeyondEnd");
         }
 
-        let contradicts = end <= store.committed || store.epoch_at(store.committed - 1) > Some(epoch);
-        // No Raft has this: one leader would have written two different logs.
-        let has_epoch_later = (end..store.end()).any(|offset| store.epoch_at(offset) == Some(epoch));
-        if contradicts || has_epoch_later {
-            return Err("Refused");
+        if self.store.snapshot_id().is_some_and(|(newest, _)| newest > end) {
+            return Ok(());
         }
-
-        let kept = store.entries.iter().filter(|(other, _)| *other <= epoch).count();
-        self.truncate_to(store.start + kept as i64)?;
-        Ok(self.replace((end, epoch), Blob::default()))
-    }
-
-    fn replace(&mut self, id: Id, bytes: Blob) -> i64 {
+        if self.lacks(id) {
+            return self.restart(id, Some(snapshot));
+        }
         self.step(|store| {
-            (store.start, store.committed) = (id.0, id.0);
-            (store.entries, store.snapshots) = (Vec::new(), vec![(id, bytes)]);
+            store.snapshot = Some(snapshot);
+            store.commit_durably(end);
         });
-        id.0
+        Ok(())
     }
 
-    fn write_snapshot(&mut self, end: i64, bytes: Blob) -> Answer {
-        let store = &*self.store;
-        match store.epoch_at(end - 1) {
-            _ if end <= 0 && store.snapshots.is_empty() => Err("BelowLogStart"),
-            _ if end < store.snapshot_end() => Err("Outdated"),
-            _ if end == store.snapshot_end() => Err("AlreadyKnown"),
-            Some(epoch) if end <= store.committed => {
-                self.step(|store| store.snapshots.push(((end, epoch), bytes)));
-                Ok(end)
-            }
-            _ => Err("AboveHighWatermark"),
-        }
+    /// True if this entry is neither purged nor in the log.
+    fn lacks(&self, (end, term): Id) -> bool {
+        end > self.store.start && self.store.term_before(end) != Some(term)
     }
 
-    /// Returns the log start.
-    fn receive_snapshot(&mut self, (end, epoch): Id, bytes: Blob) -> Answer {
-        let store = &*self.store;
-        if end <= 0 {
-            return Err("InvalidId");
-        }
-        if store.ids().any(|id| id == (end, epoch)) {
-            return Err("AlreadyKnown");
-        }
-
-        let kept = store.start + store.entries.iter().filter(|(other, _)| *other <= epoch).count() as i64;
-        if store.committed <= kept.min(end - 1)
-            && (epoch, end) > (store.epoch_at(kept - 1).unwrap_or(0), kept)
-        {
-            self.truncate_to(kept)?;
-        }
-
-        let store = &*self.store;
-        if (epoch, end) > (store.last_epoch(), store.end()) {
-            return if end <= store.committed {
-                Err("Committed")
-            } else {
-                Ok(self.replace((end, epoch), bytes))
-            };
-        }
-        if store.epoch_at(end - 1) != Some(epoch) {
-            return Err("Diverged");
-        }
-        if end < store.snapshot_end() {
-            return Err("Outdated");
+    /// Discards the whole log.
+    fn restart(&mut self, (end, term): Id, snapshot: Option<Snapshot>) -> Result<(), &'static str> {
+        let committed = self.store.committed;
+        if end <= committed || self.store.term_before(committed) > Some(term) {
+            return Err("ReplacesCommitted");
         }
 
         self.step(|store| {
-            store.snapshots.push(((end, epoch), bytes));
-            store.committed = store.committed.max(end);
+            (store.start, store.start_term, store.entries) = (end, term, Vec::new());
+            store.snapshot = snapshot.or(store.snapshot.take());
+            store.commit_durably(end);
         });
-        Ok(self.store.start)
+        Ok(())
     }
 }

@@ -11,6 +11,9 @@ use std::fmt;
 use std::ops::Range;
 use std::path::PathBuf;
 
+/// Only a store has this file.
+const STATE_RECORD: &str = "kraftlog.own-state";
+
 const EPOCH: (&str, Range<usize>) = ("epoch", 12..16);
 
 /// The fields of the header of a batch. The CRC covers only those after it.
@@ -87,6 +90,11 @@ impl Fault {
 
 impl Chooser<'_> {
     fn any(&mut self) -> Option<(PathBuf, Change)> {
+        let record = log_dir(self.node).join(STATE_RECORD);
+        if self.killed.files.0.contains_key(&record) && self.rng.u8(..4) == 0 {
+            return self.fault_of_record(record);
+        }
+
         match self.rng.u8(..100) {
             0..22 => {
                 let (batch, field) = (self.late_batch()?, self.rng.choice(FIELDS)?);
@@ -108,6 +116,23 @@ impl Chooser<'_> {
             89..92 => Some((self.batches.last()?.path.clone(), Change::FileVanishes)),
             92..98 => Some((self.rng.choice(self.killed.files.0.keys())?.clone(), Change::FileVanishes)),
             _ => Some((log_dir(self.node), Change::FolderVanishes)),
+        }
+    }
+
+    /// Most of the file is padding, so these bits are in the other bytes.
+    fn fault_of_record(&mut self, path: PathBuf) -> Option<(PathBuf, Change)> {
+        match self.rng.u8(..8) {
+            0 => Some((path, Change::FileVanishes)),
+            1 | 2 => self.settled_sector(|path| path.ends_with(STATE_RECORD)),
+            _ => {
+                let bytes = &self.killed.files.0[&path];
+                let position =
+                    self.rng.choice(Vec::from_iter((0..bytes.len()).filter(|at| bytes[*at] != 0)))?;
+                Some((
+                    path,
+                    Change::Bit { position, bit: self.rng.u8(..8), part: "a state record".to_owned() },
+                ))
+            }
         }
     }
 

@@ -1,10 +1,10 @@
 //! What a program does before its case: appends, rests, snapshots, and restarts. The history ends with a kill.
 
-use super::alone::Alone;
 use super::files::Files;
 use super::moments::{self, Moment, Promised, Recording, durable_files};
 use super::records::{LogEnd, Record};
 use super::setup::{Program, Setup, dir};
+use super::stores::Stored;
 use super::voters::Voters;
 use kraftlog::{NodeId, Offset};
 use kraftlog_io::sim::{Latency, Machine, SECTOR_BYTES, SimDisk};
@@ -32,6 +32,11 @@ pub(super) trait Running {
 
     /// Replaces the records before `end` by a snapshot. `state` has them all.
     fn compact(&self, end: Offset, state: &[Record]) -> Result<(), String>;
+
+    /// Saves this number as the hard state of a store.
+    fn vote(&self, _number: usize, _acknowledge: &mut dyn FnMut()) -> Result<(), String> {
+        unreachable!("a voter decides by itself when it votes");
+    }
 
     fn close(&self) -> Result<(), String>;
 
@@ -138,8 +143,8 @@ impl Writer<'_> {
     }
 
     fn start<'m>(&self, machine: &'m Machine) -> Result<Box<dyn Running + 'm>, String> {
-        if self.setup.program == Program::Alone {
-            return Ok(Box::new(Alone::open(machine, self.setup)?));
+        if self.setup.program.is_store() {
+            return Ok(Box::new(Stored::open(machine, self.setup)?));
         }
 
         let voters = Voters::new(machine, self.setup);
@@ -180,7 +185,16 @@ impl Writer<'_> {
                 self.append(program, &[size])?;
             }
         }
+
+        if self.setup.program.is_store() && self.rng.u8(..3) == 0 {
+            self.vote(program)?;
+        }
         Ok(())
+    }
+
+    fn vote(&self, program: &dyn Running) -> Result<(), String> {
+        let number = self.recording.lock().promised.vote + 1;
+        program.vote(number, &mut || self.recording.lock().promised.vote = number)
     }
 
     /// Without any of these steps, the kill comes directly after an acknowledgement.
@@ -192,6 +206,8 @@ impl Writer<'_> {
                 sleep(machine, Duration::from_micros(self.rng.u64(..4000)));
             }
             3 if !is_last => program.close()?,
+            // The two slots of the state record then have different votes, and `kraftlog.state` knows at most the first.
+            3 | 4 if self.setup.program.is_store() => (0..2).try_for_each(|_| self.vote(program))?,
             _ => {}
         }
         Ok(())
@@ -222,7 +238,7 @@ impl Writer<'_> {
     }
 
     fn compact(&mut self, program: &dyn Running) -> Result<(), String> {
-        let frees = self.setup.program == Program::Alone && !self.setup.keeps_state;
+        let frees = self.setup.program.is_store() && !self.setup.keeps_state;
         let count =
             if frees { self.rng.usize(self.compacted + 1..=self.records.len()) } else { self.records.len() };
         self.compacted = count;
@@ -261,8 +277,8 @@ impl Writer<'_> {
             (target + SECTOR_BYTES - (last.bytes.end + last.bytes.len()) % SECTOR_BYTES) % SECTOR_BYTES;
         let sizes = [PADDING_BYTES_MIN + missing, self.any_size()];
 
-        // The two batches of a log that is alone can be in one group. Those of a leader would become one batch.
-        if self.setup.program == Program::Alone && self.rng.bool() {
+        // The two batches of a store can be in one group. Those of a leader would become one batch.
+        if self.setup.program.is_store() && self.rng.bool() {
             return self.append(program, &sizes);
         }
         sizes.chunks(1).try_for_each(|size| self.append(program, size))

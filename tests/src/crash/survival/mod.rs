@@ -1,9 +1,11 @@
-//! Two properties of whole programs: a log of `open_alone`, an only voter, and three voters of which one lags.
+//! Two properties of whole programs: a `Wal`, a `RaftStore`, an only voter, and three voters of which one lags.
 //!
 //! 1. [`one_fault`]: after a kill, one fault hits one node. A bit of a file changes, a sector that was durable for two seconds
 //!    becomes zero, or a file or the folder of the log vanishes. Then each acknowledged record is there, or that node refuses
 //!    and changes no file. The two sound voters go on.
 //! 2. [`power_cuts`]: each state that a power cut leaves opens without a refusal, and has each acknowledged record.
+//!
+//! In both, a store that opens has its last acknowledged hard state, or a later one. No fault is exempt from that.
 //!
 //! A seed chooses the program and its history. Many cases then begin with copies of that history's disk.
 //!
@@ -14,12 +16,11 @@
 //! files, but it must still have each acknowledged record that the fault has left.
 //!
 //! - `setup`, `records`, `history`, and `moments`: what happens before a case.
-//! - `alone` and `voters`: the programs. `files`: a directory as bytes.
+//! - `stores` and `voters`: the programs. `files`: a directory as bytes.
 //! - `fault` and `cut`: the cases. `restart`: what must hold after one.
 //!
 //! The options are the defaults, but for small segments, their preallocation, and sometimes a short retention.
 
-mod alone;
 mod cut;
 mod fault;
 mod files;
@@ -28,6 +29,7 @@ mod moments;
 mod records;
 mod restart;
 mod setup;
+mod stores;
 mod voters;
 
 pub use cut::{CutDirectory, directories_for_kafka};

@@ -15,6 +15,8 @@ pub(super) struct Promised {
     pub(super) acknowledged: usize,
     /// The program has asked to remove these.
     pub(super) freed: usize,
+    /// The number of the last acknowledged vote of a store.
+    pub(super) vote: usize,
 }
 
 pub(super) struct Moment {

@@ -1,11 +1,11 @@
 //! Starts the program on the disk of a case, and checks what its clients see.
 
-use super::alone::{self, Alone};
 use super::files::Files;
 use super::history::{History, Running};
 use super::moments::Promised;
 use super::records::{Record, names_in};
 use super::setup::Program;
+use super::stores::{self, Stored};
 use super::voters::{self, PATIENCE, Voters, has_record};
 use kraftlog::{NodeId, Offset};
 use kraftlog_io::sim::{Latency, Machine, SimDisk};
@@ -77,23 +77,28 @@ impl<'a> Restart<'a> {
     }
 
     fn check(&self, rng: &mut fastrand::Rng) -> Result<Outcome, Broken> {
-        if self.history.setup.program == Program::Alone { self.check_alone() } else { self.check_voters(rng) }
+        if self.history.setup.program.is_store() { self.check_store() } else { self.check_voters(rng) }
     }
 
-    fn check_alone(&self) -> Result<Outcome, Broken> {
-        let program = match Alone::open(&self.machine, self.history.setup) {
+    fn check_store(&self) -> Result<Outcome, Broken> {
+        let program = match Stored::open(&self.machine, self.history.setup) {
             Ok(program) => program,
-            Err(error) => return self.check_refusal(alone::NODE, &error),
+            Err(error) => return self.check_refusal(stores::NODE, &error),
         };
+        let (vote, promised) = (program.last_vote()?, self.promised.vote);
+        if vote < promised {
+            return Err(format!("the store has vote {vote}, but vote {promised} was acknowledged").into());
+        }
+
         let found = match program.replay() {
             Ok(found) => found,
-            Err(error) => return self.check_later_refusal(alone::NODE, &error),
+            Err(error) => return self.check_later_refusal(stores::NODE, &error),
         };
 
         for (index, record) in self.demanded() {
             let expected = self.history.ends[index];
             match found.get(&record.0) {
-                None => return Err(Broken::Lost { record: index, by: alone::NODE }),
+                None => return Err(Broken::Lost { record: index, by: stores::NODE }),
                 Some(Some(end)) if *end != expected => {
                     return Err(
                         format!("{} ends at offset {end}, and not at {expected}", record.name()).into()
@@ -107,7 +112,7 @@ impl<'a> Restart<'a> {
         let mut end = Offset::ZERO;
         program.append(&[last_record()], &mut |appended| end = appended)?;
         match self.history.ends[..self.promised.acknowledged].iter().position(|earlier| *earlier >= end) {
-            Some(record) => Err(Broken::Lost { record, by: alone::NODE }),
+            Some(record) => Err(Broken::Lost { record, by: stores::NODE }),
             None => Ok(Outcome::Complete),
         }
     }

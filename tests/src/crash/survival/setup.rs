@@ -12,7 +12,8 @@ const PORT: u16 = 9093;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Program {
-    Alone,
+    Wal,
+    RaftStore,
     OnlyVoter,
     ThreeVoters,
 }
@@ -21,19 +22,24 @@ pub(super) enum Program {
 pub(super) struct Setup {
     pub(super) program: Program,
     pub(super) segment_bytes: usize,
-    preallocation: Preallocation,
+    pub(super) preallocation: Preallocation,
     /// The voters are in the log, and not in the configuration.
     is_dynamic: bool,
     /// A snapshot of a voter makes it remove its older records.
     pub(super) has_short_retention: bool,
-    /// A log that is alone gets snapshots with records, instead of calls of `free_before`.
+    /// A store writes a snapshot before each purge.
     pub(super) keeps_state: bool,
 }
 
 impl Program {
+    pub(super) fn is_store(self) -> bool {
+        matches!(self, Program::Wal | Program::RaftStore)
+    }
+
     pub(super) fn name(self) -> &'static str {
         match self {
-            Program::Alone => "open_alone",
+            Program::Wal => "a WAL",
+            Program::RaftStore => "a Raft store",
             Program::OnlyVoter => "an only voter",
             Program::ThreeVoters => "three voters",
         }
@@ -43,9 +49,10 @@ impl Program {
 impl Setup {
     /// The seeds take the programs in turn.
     pub(super) fn any(seed: u64, rng: &mut fastrand::Rng) -> Setup {
-        let program = match seed % 3 {
-            0 => Program::Alone,
-            1 => Program::OnlyVoter,
+        let program = match seed % 4 {
+            0 => Program::Wal,
+            1 => Program::RaftStore,
+            2 => Program::OnlyVoter,
             _ => Program::ThreeVoters,
         };
         let preallocation = match rng.u8(..6) {
@@ -73,7 +80,7 @@ impl Setup {
     pub(super) fn change_options(self, options: &mut LogConfig) {
         options.segment_bytes_max = self.segment_bytes as u64;
         options.preallocation = self.preallocation;
-        if self.has_short_retention && self.program != Program::Alone {
+        if self.has_short_retention {
             options.retention_bytes = Some(0);
         }
 
@@ -100,7 +107,12 @@ impl Setup {
     /// All nodes share this disk, so a power cut hits them together.
     pub(super) fn formatted_disk(self, seed: u64) -> SimDisk {
         let machine = Machine::new(seed);
-        for node in self.nodes().into_iter().filter(|_| self.program != Program::Alone) {
+        for node in self.nodes() {
+            if self.program.is_store() {
+                machine.disk().make_dir(&dir(node)).expect("the disk is empty");
+                continue;
+            }
+
             let mut request = FormatRequest::new(self.node_config(node), CLUSTER_ID);
             if self.is_dynamic {
                 let controllers = Vec::from_iter(self.nodes().into_iter().map(initial_controller));
