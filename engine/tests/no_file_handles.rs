@@ -8,6 +8,7 @@ use kraftlog::bare_log::{AppendError, MetadataDir};
 use kraftlog::io::rt::block_on;
 use kraftlog::io::{BackendChoice, ThreadRt};
 use kraftlog::node::{Node, NodeConfig, StartOptions};
+use kraftlog::wal::WalOptions;
 use kraftlog::{Epoch, ErrorKind, LogConfig, MetadataLog, Offset};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -168,25 +169,29 @@ fn small_reads_of_many_logs_keep_few_handles_and_give_them_back_for_an_append() 
     setrlimit(Resource::Nofile, limits).unwrap();
 }
 
-// On a full disk, the append directly after `free_before` could find no space.
+// On a full disk, the append directly after a purge could find no space.
 #[test]
-fn no_removed_segment_is_open_when_free_before_returns() {
+fn no_purged_segment_is_open_when_the_purge_returns() {
     let _one_by_one = LIMIT.lock().unwrap();
     let dir = tempfile::tempdir().unwrap();
-    let mut config = LogConfig::for_own_records();
-    (config.segment_bytes_max, config.tail_cache_bytes_max) = (100, 0);
-    let (log, _) = block_on(MetadataLog::open_alone(dir.path(), config)).unwrap();
+    let mut options = WalOptions::default();
+    (options.segment_bytes_max, options.tail_cache_bytes_max) = (100, 0);
+    let wal = block_on(options.open(dir.path())).unwrap();
 
-    for offset in (0..40).map(Offset) {
-        log.append_records_and_wait(log.last_epoch(), ["record"]).unwrap();
-        block_on(log.read(offset, kraftlog::bare_log::Isolation::Uncommitted, 1)).unwrap();
+    for offset in 0..40 {
+        wal.append_blocking(["record"]).unwrap();
+        block_on(wal.records_from(offset).next()).unwrap().unwrap();
     }
-    block_on(log.free_before(Offset(39))).unwrap();
+    block_on(wal.purge_before(39)).unwrap();
 
     let open = std::fs::read_dir("/proc/self/fd").unwrap().filter_map(|fd| fd.ok()?.path().read_link().ok());
-    let removed = open.filter(|file| file.starts_with(dir.path()) && !file.exists());
-    assert_eq!(Vec::from_iter(removed), Vec::<PathBuf>::new());
-    log.close_blocking().unwrap();
+    let is_purged = |file: &PathBuf| {
+        let name = file.file_name().unwrap().to_string_lossy();
+        name.split_once(".log").is_some_and(|(base, _)| base.parse::<u64>().unwrap() < 39)
+    };
+    let purged = open.filter(|file| file.starts_with(dir.path()) && is_purged(file));
+    assert_eq!(Vec::from_iter(purged), Vec::<PathBuf>::new());
+    block_on(wal.close()).unwrap();
 }
 
 /// With `uring`, the kind was `Unsupported`. And each directory that a start could not read or lock was offline.

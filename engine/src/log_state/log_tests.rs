@@ -220,7 +220,7 @@ fn compare(log_state: &mut LogState, plain: &Plain) {
             assert_eq!((recent[0].start.0, recent[0].next.0), (batch.base, batch.next));
         }
     }
-    let last = log_state.state(false, 0).last.map(|last| LastBatch { crc: 0, ..last });
+    let last = log_state.state(Offset::ZERO).last.map(|last| LastBatch { crc: 0, ..last });
     assert_eq!(last, plain.last_before(end));
 }
 

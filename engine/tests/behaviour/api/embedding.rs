@@ -37,8 +37,7 @@ fn futures_without_a_log_are_send(disk: &dyn Disk, rt: &dyn Rt, request: &Format
         Node::start(config.clone()).await.unwrap().open_log().await.unwrap();
         let dir = MetadataDir::open(path, BackendChoice::Auto).await.unwrap();
         Bootstrap::find(&dir).await.unwrap();
-        MetadataLog::open(dir, LogConfig::default()).await.unwrap();
-        let (log, _) = MetadataLog::open_alone(path, LogConfig::for_own_records()).await.unwrap();
+        let (log, _) = MetadataLog::open(dir, LogConfig::default()).await.unwrap();
         log.free_before(Offset::ZERO).await.unwrap();
     }));
 }

@@ -1,8 +1,6 @@
 //! An open log on a healthy disk: appends, reads, limits, retention, and close.
 
 mod after_close;
-mod alone;
-mod alone_faults;
 mod append;
 mod append_and_wait;
 mod cached_reads;
@@ -15,8 +13,6 @@ mod limits;
 mod offset_limits;
 mod prepared_space;
 mod properties;
-mod raft_store;
-mod raft_store_faults;
 mod read;
 mod readable;
 mod removed_files;

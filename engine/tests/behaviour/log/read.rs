@@ -219,9 +219,11 @@ on_every_backend! {
 
     // The entry for such a batch has only zeros, which a power cut can leave of any entry.
     fn a_time_index_of_zeros_is_believed_only_if_the_first_batch_has_the_time_zero(place: &Place) {
+        let mut unchecked = LogConfig::default();
+        unchecked.check_records = false;
         for (time, records, is_zero) in [(0, 1, true), (0, 2, false), (7, 1, false)] {
             let place = place.another();
-            let (log, _) = place.open_with(LogConfig::for_own_records());
+            let (log, _) = place.open_with(unchecked.clone());
             for _ in 0..10 {
                 let mut bytes = Vec::new();
                 let mut builder = BatchBuilder::new(&mut bytes, BatchOptions::data(0, 0, time));
@@ -235,7 +237,7 @@ on_every_backend! {
             assert_eq!(written, TimeEntry { timestamp: time, relative_offset: records - 1 }.encode());
 
             place.write(&path, [0; 12]);
-            let (log, report) = place.open_with(LogConfig::for_own_records());
+            let (log, report) = place.open_with(unchecked.clone());
             assert_eq!((report.indexes_rebuilt.is_empty(), report.scanned == Scanned::Tail), (is_zero, is_zero), "{report}");
             log.close_blocking().unwrap();
             assert_eq!(place.read(&path), written);

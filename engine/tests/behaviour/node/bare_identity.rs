@@ -78,9 +78,9 @@ fn a_log_that_has_lost_its_identity_gets_no_new_one() {
     machine.block_on(async {
         let dir = open(&machine).await;
         dir.write_identity(ID, NODE).await.unwrap();
-        let (log, _) = MetadataLog::open(dir.clone(), LogConfig::for_own_records()).await.unwrap();
+        let (log, _) = MetadataLog::open(dir.clone(), LogConfig::default()).await.unwrap();
         log.initialize_leader_epoch(Epoch(1)).await.unwrap();
-        log.append_records(Epoch(1), ["a"]).unwrap().durable().await.unwrap();
+        log.append_records(Epoch(1), [crate::support::NO_OP]).unwrap().durable().await.unwrap();
         log.close().await.unwrap();
         dir.write_identity(ID, NODE).await.unwrap();
 

@@ -13,7 +13,8 @@ const SEGMENT: &str = "00000000000000000000.log";
 const SECTOR: usize = 512;
 
 fn config() -> LogConfig {
-    let mut config = LogConfig::for_own_records();
+    let mut config = LogConfig::default();
+    config.check_records = false;
     // A short reserve keeps the file small, which thousands of opens copy.
     config.preallocation = Preallocation::Extend(4096);
     config

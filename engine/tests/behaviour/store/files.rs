@@ -1,0 +1,135 @@
+//! The files of a store, and what open says about them.
+
+use super::sim::{STORES, Sim};
+use crate::support::sim_node::part;
+use kraftlog::bare_log::OpenError;
+use kraftlog::io::Op;
+use kraftlog::io::rt::block_on;
+use kraftlog::io::sim::Errno;
+use kraftlog::{ErrorKind, RaftStore, Wal};
+use std::fs;
+use std::io::Write;
+
+#[test]
+fn a_store_never_creates_a_file_that_only_kafka_reads() {
+    for kind in STORES {
+        let sim = Sim::new().with_small_segments();
+        let steps = sim.steps_of(|| {
+            for _ in 0..2 {
+                let store = sim.open(kind);
+                sim.block_on(async {
+                    for _ in 0..6 {
+                        store.append("record").await.unwrap();
+                    }
+                    store.save_state("state").await.unwrap();
+                    store.write_snapshot(store.range().end - 2, "state").await.unwrap();
+                    store.purge_to_snapshot().await.unwrap();
+                    store.close().await.unwrap();
+                });
+            }
+        });
+
+        let created = Vec::from_iter(steps.iter().filter(|step| step.op == Op::Create));
+        assert!(created.len() > 10, "{} files", created.len());
+        for name in created.iter().map(|step| step.path.file_name().unwrap().to_str().unwrap()) {
+            let is_ours = [".log", ".index", ".lock"].iter().any(|suffix| name.ends_with(suffix))
+                || name.contains(".checkpoint")
+                || name.starts_with("kraftlog.");
+            assert!(is_ours, "{kind}: {name}");
+        }
+    }
+}
+
+/// A file system that compresses stored the zeros of this file in no space.
+#[test]
+fn the_spare_file_is_durable_after_the_open_and_cannot_be_compressed() {
+    for kind in STORES {
+        let sim = Sim::new();
+        sim.fail(Op::Allocate, "", Errno::OPNOTSUPP);
+        let _store = sim.open(kind);
+
+        let spare = sim.power_cut().disk().read(&part("kraftlog.spare")).unwrap();
+        let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+        encoder.write_all(&spare).unwrap();
+        assert_eq!(spare.len(), 1 << 20);
+        assert!(encoder.finish().unwrap().len() >= spare.len());
+    }
+}
+
+/// Each open logged the warning "quorum-state is missing, but the log is not empty".
+#[test]
+fn a_sound_store_opens_without_a_warning() {
+    for kind in STORES {
+        let sim = Sim::new().with_small_segments();
+        for step in (0..6).cycle().take(12) {
+            let (store, report) = sim.try_open(kind).unwrap();
+            assert!(report.is_quiet(), "{kind}, step {step}: {report}");
+            assert!(!report.to_string().contains("quorum-state"), "{report}");
+
+            sim.block_on(async {
+                let end = store.range().end;
+                match step {
+                    1 | 5 => store.append("record").await.unwrap(),
+                    2 => store.save_state("state").await.unwrap(),
+                    3 => store.write_snapshot(end, "state").await.unwrap(),
+                    4 => assert_eq!(store.purge_before(end).await.unwrap(), end),
+                    _ => {}
+                }
+                store.close().await.unwrap();
+            });
+        }
+    }
+}
+
+/// The open began an empty log, whose offsets the application had used before.
+#[test]
+fn a_store_that_has_vanished_begins_again_only_on_purpose() {
+    for is_wal in [true, false] {
+        let folder = tempfile::tempdir().unwrap();
+        let (dir, part) = (folder.path(), folder.path().join("__cluster_metadata-0"));
+        let open_and_close = || {
+            block_on(async {
+                if is_wal {
+                    Wal::open(dir).await?.close().await
+                } else {
+                    RaftStore::open(dir).await?.close().await
+                }
+            })
+        };
+        open_and_close().unwrap();
+        fs::remove_dir_all(&part).unwrap();
+
+        for has_empty_folder in [false, true] {
+            if has_empty_folder {
+                fs::create_dir(&part).unwrap();
+            }
+
+            let error = open_and_close().unwrap_err();
+            assert!(matches!(error.downcast_ref(), Some(OpenError::LogVanished { .. })), "{error}");
+            assert!(error.to_string().contains("it had the vote"), "{error}");
+            assert!(error.to_string().ends_with("on purpose, remove kraftlog.has-log"), "{error}");
+            assert_eq!(fs::read_dir(&part).map(Iterator::count).ok(), has_empty_folder.then_some(0));
+        }
+
+        fs::remove_file(dir.join("kraftlog.has-log")).unwrap();
+        open_and_close().unwrap();
+    }
+}
+
+#[test]
+fn a_damaged_store_is_refused_with_the_advice_for_its_kind() {
+    for (kind, advice) in
+        STORES.into_iter().zip(["`WalOptions::salvage`", "remove the node from the cluster"])
+    {
+        let sim = Sim::new();
+        let store = sim.open(kind);
+        sim.block_on(store.append("record")).unwrap();
+        sim.block_on(store.close()).unwrap();
+        sim.edit(&sim.last_file(".log"), |bytes| bytes[70] ^= 1);
+
+        let error = sim.refusal(kind);
+        assert!(matches!(error.downcast_ref(), Some(OpenError::DamagedStore { .. })), "{error}");
+        assert!(error.to_string().contains(advice), "{error}");
+        assert_eq!(error.kind(), ErrorKind::Corrupt);
+    }
+}
