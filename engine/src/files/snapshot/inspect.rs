@@ -38,6 +38,20 @@ pub(crate) async fn inspect_all(
     for_all(all, one).await.into_iter().collect()
 }
 
+/// Also checks the CRCs of the snapshots that [`inspect_all`] has accepted.
+///
+/// # Errors
+/// Those of the disk.
+pub(crate) async fn verify_all(disk: &dyn Disk, dir: &Path, all: &mut [Inspected]) -> Result<(), IoError> {
+    for snapshot in all.iter_mut().filter(|snapshot| snapshot.content.is_ok()) {
+        let file = disk.open(&checkpoint_path(dir, snapshot.id), OpenHow::Read).await?;
+        if let Err(fault) = verify(file.as_ref(), snapshot.len).await? {
+            snapshot.content = Err(fault);
+        }
+    }
+    Ok(())
+}
+
 /// Inspects header, footer, and size of one snapshot.
 ///
 /// # Errors

@@ -1,6 +1,6 @@
 //! Reads as much of the log as open must, and decides where it starts and ends. Writes nothing.
 
-use crate::files::snapshot::inspect::{inspect_all, verify};
+use crate::files::snapshot::inspect::{inspect_all, verify, verify_all};
 use crate::log_state::catalog::checkpoint_path;
 use crate::log_state::state::State;
 use crate::recover::decide::log_scan::{ExplainedGaps, LogScan, TruncateAt};
@@ -61,7 +61,10 @@ pub(crate) fn scan_result<'a>(
     found: &'a FoundDir,
 ) -> BoxFuture<'a, Result<ScanResult, OpenError>> {
     Box::pin(async move {
-        let inspected = inspect_all(disk, part_dir, &found.catalog).await?;
+        let mut inspected = inspect_all(disk, part_dir, &found.catalog).await?;
+        if config.is_salvage() {
+            verify_all(disk, part_dir, &mut inspected).await?;
+        }
         let resumed = resume_if_possible(disk, part_dir, config, found, &inspected).await?;
         let is_resumed = resumed.is_some();
         let begin = resumed.unwrap_or_else(|| from_scratch(found.first_base()));
@@ -89,8 +92,9 @@ pub(crate) fn scan_result<'a>(
         if config.kind.is_store() && found.store_state().is_none() {
             migrate(&mut plan, config.kind, &inspected);
         }
-        if config.is_salvage() && plan.truncate_fully_to.is_none() && plan.start > extent.end {
-            // No record after the start is left, so the log continues there.
+        let lacks_start = plan.start > extent.end || plan.start < extent.first_base;
+        if config.is_salvage() && plan.truncate_fully_to.is_none() && lacks_start {
+            // The record at the start is lost, so the log continues there.
             scan.deleted.append(&mut scan.segments);
             (scan.known, scan.gathered, truncate_at) = (Vec::new(), Gathered::new(plan.start), None);
         }

@@ -54,6 +54,10 @@ pub(super) fn plan_of_store(
     if id.end_offset > log_end && is_salvage {
         plan.start = plan.start.max(id.end_offset);
     }
+    // The records directly after the snapshot are lost, so a state could not use the later ones.
+    if plan.latest.is_some() && (log_start..log.first_base).contains(&id.end_offset) && is_salvage {
+        plan.start = id.end_offset;
+    }
     Ok(plan)
 }
 
