@@ -186,7 +186,11 @@ impl Caller<'_> {
 
     async fn flush(&self) {
         if self.one_in(2) {
-            let _ = self.call("flush", (), self.log.flush()).await;
+            if self.call("flush", (), self.log.flush()).await == Err(NoResult::Failed) {
+                let mut ledger = self.ledger();
+                let series = ledger.series;
+                ledger.failure_received(series);
+            }
         } else {
             let _ = self.call("record_committed", (), self.log.record_committed()).await;
         }

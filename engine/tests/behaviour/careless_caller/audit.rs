@@ -32,7 +32,7 @@ impl Caller<'_> {
     /// No task may run. False if the log is fenced: only the next open shows what it has.
     pub(super) async fn audit(&self) -> bool {
         self.settle().await;
-        if self.log.flush().await.is_err() {
+        if self.log.wait_for_queue().await.is_err() {
             self.trace.event("the log is fenced");
             return false;
         }

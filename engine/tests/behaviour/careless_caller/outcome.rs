@@ -22,7 +22,7 @@ impl NoResult {
     /// The meaning of the variant of an error.
     pub(super) fn of(variant: &str) -> NoResult {
         match variant {
-            "Io" | "NoSpace" | "EarlierFailed" => NoResult::Failed,
+            "Io" | "NoSpace" | "EarlierFailed" | "AppendLost" => NoResult::Failed,
             "Fenced" => NoResult::Fenced,
             "Closed" => NoResult::Closed,
             _ => NoResult::Refused,

@@ -22,7 +22,7 @@ fn fail_one_write(machine: &Machine, suffix: &'static str) {
 async fn failed_append(machine: &Machine, log: &MetadataLog) -> Ticket {
     fail_one_write(machine, ".log");
     let ticket = log.append_records(EPOCH, [NO_OP]).unwrap();
-    log.flush().await.unwrap();
+    log.wait_for_queue().await.unwrap();
     assert!(ticket.is_settled());
     ticket
 }
@@ -140,7 +140,7 @@ fn a_new_epoch_and_a_follower_need_not_know_the_failure() {
 
         fail_one_write(&machine, ".log");
         drop(log.append_as_follower(Epoch(3), batch(1, 3, 1)).unwrap());
-        log.flush().await.unwrap();
+        log.wait_for_queue().await.unwrap();
         append_from_leader(&log, 3, batch(1, 3, 1)).await;
     });
 }
@@ -286,7 +286,7 @@ fn no_conditional_append_is_accepted_after_a_failed_append_of_its_task() {
                     fail_one_write(&machine, ".log");
                 }
                 if random.bool() {
-                    log.flush().await.unwrap();
+                    log.wait_for_queue().await.unwrap();
                 }
 
                 let (task, records) = (random.usize(..3), vec![NO_OP; random.usize(1..3)]);
