@@ -1,7 +1,8 @@
 //! One directory with its judgement, whether a node uses it or not.
 
 use super::chain::Chain;
-use super::judge::node::{self, Details};
+use super::judge::node;
+use super::judge::reading::Details;
 use super::place::{Place, Target};
 use super::progress::Progress;
 use super::report::NodeReport;

@@ -64,6 +64,7 @@ pub(crate) mod run;
 mod state;
 mod state_files;
 mod store;
+mod store_excerpt;
 pub(crate) mod survey;
 pub(crate) mod truncation;
 pub(crate) mod unknown;

@@ -223,8 +223,12 @@ fn build<'a>(
 }
 
 impl StateFiles {
-    /// What says that records are damaged or missing, or were not checked. Fails if there are no files.
+    /// What says that records are damaged or missing, or were not checked. Fails if there are no files of a KRaft log.
     pub(super) fn doubts(&self) -> Result<Vec<Finding>, StateError> {
+        if let Some(error) = &self.wrong_kind {
+            return Err(StateError::WrongKind(Box::new(error.clone())));
+        }
+
         let report = &self.report;
         let unchecked = report
             .notes

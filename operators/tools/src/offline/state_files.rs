@@ -8,17 +8,18 @@ use super::place::{Place, Target};
 use super::progress::{OnProgress, Progress, Task};
 use super::report::NodeReport;
 use super::request::{Job, VerifyOptions};
-use super::state::StateError;
 use bytes::BytesMut;
 use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batch, BatchHeader, HEADER_BYTES};
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::names::Name;
+use kraftlog_core::bare_log::OpenError;
 use kraftlog_core::internal::{FoundSegment, LogFiles, wrong_kind};
 use kraftlog_core::{Epoch, Offset, SnapshotId};
 use kraftlog_io::disk::list_through_links;
 use kraftlog_io::{Disk, EntryKind, IoError, OpenHow, disk};
 use std::path::{Path, PathBuf};
 
+#[derive(Default)]
 pub(super) struct StateFiles {
     /// The folder that has them.
     pub(super) dir: PathBuf,
@@ -28,6 +29,8 @@ pub(super) struct StateFiles {
     pub(super) is_in_use: bool,
     /// There is no segment and no snapshot.
     pub(super) is_empty: bool,
+    /// The files are those of a WAL or a Raft store, and were not read.
+    pub(super) wrong_kind: Option<OpenError>,
 }
 
 impl StateFiles {
@@ -35,7 +38,7 @@ impl StateFiles {
         disk: &dyn Disk,
         path: &Path,
         progress: OnProgress<'_>,
-    ) -> Result<StateFiles, StateError> {
+    ) -> Result<StateFiles, IoError> {
         let mut listed = Listed::default();
         let file = disk.stat(path).await?.filter(|entry| entry.kind != EntryKind::Dir);
         let named = if file.is_some() { disk::parent(path) } else { path.to_path_buf() };
@@ -45,7 +48,7 @@ impl StateFiles {
             Place::of(disk, &Target::dir(path)).await?
         };
         if let Some(error) = wrong_kind(disk, &place.part_dir).await? {
-            return Err(StateError::WrongKind(Box::new(error)));
+            return Ok(StateFiles { dir: named, wrong_kind: Some(error), ..StateFiles::default() });
         }
 
         let dir = if place.has_log(disk).await? { place.part_dir.clone() } else { named };
@@ -82,7 +85,7 @@ impl StateFiles {
             .await?;
             report.add_all(log.torn);
         }
-        Ok(StateFiles { dir, snapshots: listed.snapshots, report, is_in_use, is_empty })
+        Ok(StateFiles { dir, snapshots: listed.snapshots, report, is_in_use, is_empty, wrong_kind: None })
     }
 }
 

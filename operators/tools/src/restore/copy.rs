@@ -8,7 +8,7 @@ use super::copy_parts::{CopiedSnapshot, OBSERVER_MARKER, TornEnd, UsableLog, rea
 use super::error::CopyError;
 use super::facts::{CopyRole, Facts};
 use crate::offline::chain::Chain;
-use crate::offline::judge::node::log_files;
+use crate::offline::judge::reading::log_files;
 use crate::offline::{
     Age, Directory, Finding, Kind, LastRestore, NodeReport, Place, Remedy, Target, VerifyOptions,
 };

@@ -24,6 +24,7 @@ pub(crate) mod node;
 pub(crate) mod other_records;
 pub(crate) mod partitions;
 mod program;
+pub(crate) mod reading;
 mod records;
 mod refusal;
 mod same_state;

@@ -3,8 +3,8 @@
 //! The rules of an open judge its bytes, and the values of its records are opaque. Whatever the next open corrects is a note,
 //! because no repair changes a store. Purged segments, and snapshots that the state record does not name, are not read.
 
-use super::node::{Details, log_files, read_files, summarize};
 use super::other_records::lacks_identity;
+use super::reading::{Details, log_files, read_files, summarize};
 use super::{log_end, refusal, snapshots};
 use crate::offline::finding::Finding;
 use crate::offline::kind::{Kind, Remedy, Verdict};
