@@ -2,7 +2,7 @@
 
 use crate::support::sim_node::{leader, machine, open, part};
 use crate::support::{batch, big_batch, lead};
-use kraftlog::bare_log::AppendError;
+use kraftlog::bare_log::{AppendError, LogError};
 use kraftlog::{Epoch, MetadataLog, Offset};
 use kraftlog_io::Op;
 use kraftlog_io::sim::{Errno, Fault, FileSystem, Latency, Machine, SimDisk};
@@ -96,7 +96,9 @@ async fn client(machine: Rc<Machine>, log: MetadataLog, number: usize, acked: Ac
                 continue;
             }
             1 => {
-                log.flush().await.unwrap();
+                // It can learn of a failed append before the client of that append does.
+                let flushed = log.flush().await;
+                assert!(matches!(flushed, Ok(()) | Err(LogError::AppendLost(_))), "{flushed:?}");
                 continue;
             }
             2 => {
