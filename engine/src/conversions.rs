@@ -16,7 +16,19 @@ macro_rules! convert {
     )+};
 }
 
-convert!(|error| error.kind() =>
+/// Also to an `io::Error`, which Rust allows only for the types of this crate.
+macro_rules! convert_own {
+    ($kind:expr => $($error:ty),+ $(,)?) => {
+        convert!($kind => $($error),+);
+        $(impl From<$error> for std::io::Error {
+            fn from(error: $error) -> std::io::Error {
+                EngineError::from(error).into()
+            }
+        })+
+    };
+}
+
+convert_own!(|error| error.kind() =>
     crate::bare_log::AppendError,
     crate::bare_log::ElectionError,
     crate::bare_log::LogError,
@@ -36,7 +48,8 @@ convert!(|_| ErrorKind::Invalid =>
 );
 convert!(|_| ErrorKind::Corrupt => crate::bootstrap::HistoryError, kraftlog_codecs::error::DecodeError);
 convert!(|_| ErrorKind::Fenced => crate::bare_log::Fenced);
-convert!(|_| ErrorKind::Refused => crate::node::IdentityError, kraftlog_image::ReplayError, kraftlog_image::WriteError);
+convert_own!(|_| ErrorKind::Refused => crate::node::IdentityError);
+convert!(|_| ErrorKind::Refused => kraftlog_image::ReplayError, kraftlog_image::WriteError);
 convert!(io_kind => kraftlog_io::IoError);
 convert!(lock_kind => kraftlog_io::lock::LockError);
 convert!(backend_kind => kraftlog_io::BackendError);

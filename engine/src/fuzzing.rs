@@ -23,10 +23,11 @@ pub fn state(bytes: &[u8]) {
 /// If a later read gives another value.
 pub fn state_record(bytes: &[u8]) {
     let Some(DecodedFile::Version2(newest)) = DecodedFile::decode(bytes) else { return };
-    let expect_same = |file: &[u8]| {
-        let again = DecodedFile::decode(file).expect("the file has a valid copy");
-        assert_eq!(again.number(), newest.record.state.record_number);
-        assert_eq!(again.hard_state(), newest.record.hard_state.as_ref());
+    // A write can shorten the lists of the record, so the records are compared as they would be written.
+    let written = newest.record.clone().encode(0).copy;
+    let expect_same = |file: &[u8]| match DecodedFile::decode(file) {
+        Some(DecodedFile::Version2(again)) => assert_eq!(again.record.encode(0).copy, written),
+        other => panic!("the file has a valid copy, but was read as {other:?}"),
     };
     expect_same(&newest.record.clone().encode(0).to_file());
 

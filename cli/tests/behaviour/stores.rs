@@ -174,11 +174,13 @@ fn check_commands(place: &Place, kind: LogKind, expected: &Content) -> Content {
     let info: serde_json::Value =
         serde_json::from_str(&place.run(&["info", "d", "--output", "json"]).expect(0, "").out).unwrap();
     let store = &info["store"];
-    assert!(store["kind"] == kind.name() || store["kind"] == "wal-or-raft-store", "{store}");
+    let is_of_earlier_release = place.path(PART).join("partition.metadata").exists();
+    let fits_both = is_of_earlier_release && store["kind"] == "wal-or-raft-store";
+    assert!(store["kind"] == kind.name() || fits_both, "{store}");
     assert_eq!([&store["startOffset"], &store["endOffset"]], [expected.offsets.start, expected.offsets.end]);
     assert_eq!(store["snapshot"]["endOffset"].as_u64(), expected.snapshot.as_ref().map(|found| found.0));
     assert_eq!(store["hardStateBytes"], json!(expected.state.as_ref().map(Bytes::len)));
-    if store["kind"] == kind.name() {
+    if !fits_both {
         assert_eq!(store["commitIndex"].as_u64(), expected.commit_index);
     }
 
@@ -610,4 +612,28 @@ fn the_other_commands_and_a_node_name_its_kind_and_change_nothing() {
         assert!(of_node.contains(opener) && of_member.contains(opener), "{of_node}\n{of_member}");
         assert!(place.tree() == before);
     }
+}
+
+/// `verify` advised to give up the store, and `backup` refused it.
+#[test]
+fn damage_in_a_purged_record_is_no_finding() {
+    for kind in [LogKind::Wal, LogKind::RaftStore] {
+        let place = written(kind);
+        let expected = content(&place, "d", kind);
+
+        let files = place.path(PART).read_dir().unwrap().map(|entry| entry.unwrap().path());
+        let first = files.filter(|path| path.extension() == Some("log".as_ref())).min().unwrap();
+        let mut bytes = std::fs::read(&first).unwrap();
+        bytes[100] ^= 1;
+        std::fs::write(&first, bytes).unwrap();
+
+        assert_eq!(check_commands(&place, kind, &expected), expected);
+    }
+}
+
+#[test]
+fn verify_says_that_it_does_not_compare_two_stores() {
+    let place = written(LogKind::RaftStore);
+    place.shell("cp -r d other").expect(0, "");
+    place.run(&["verify", "d", "other"]).expect(0, "are not compared");
 }

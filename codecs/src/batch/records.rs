@@ -27,7 +27,7 @@ pub struct Record<'a> {
     pub timestamp: i64,
     /// The key. In a KRaft batch, control records have one and data records have none.
     pub key: Option<&'a [u8]>,
-    /// The value. In a KRaft batch, it is present. It can be empty only in a log of a program's own records.
+    /// The value. In a KRaft batch, it is present. It can be empty only in a WAL or a Raft store.
     pub value: Option<&'a [u8]>,
 }
 

@@ -1,6 +1,6 @@
 //! The open file of the [state record](crate::log_state::state_record).
 
-use crate::files::steps::FILE_MODE;
+use crate::files::steps::RECORDS_MODE;
 use crate::log_state::state_record::{EncodedRecord, STATE_RECORD_FILE, StateRecord};
 use kraftlog_io::{Disk, File, IoError, OpenHow, atomic};
 use std::path::Path;
@@ -28,9 +28,21 @@ impl RecordFile {
     /// Writes the newest record again, with the same bytes and into the same slot.
     ///
     /// After a failed fsync, only the page cache may have it; after a torn write or a flipped bit, it has only
-    /// one copy. The next record overwrites the other slot, so this one must be durable first.
+    /// one copy. The next record overwrites the other slot, so this one must be durable first. Each copy has its own
+    /// fsync, because this record may be acknowledged, and a power cut can damage the sector that is being written.
     pub(crate) async fn rewrite(&self, newest: &EncodedRecord) -> Result<(), IoError> {
-        overwrite(&**self.file.as_ref().expect("the file was opened"), newest).await
+        let file = self.file.as_ref().expect("the file was opened");
+        for position in newest.positions() {
+            file.write_at(position as u64, vec![newest.copy.clone()]).await?;
+            file.sync_data().await?;
+        }
+        Ok(())
+    }
+
+    /// True if another process has removed or replaced the file.
+    pub(crate) async fn is_gone(&self) -> Result<bool, IoError> {
+        let Some(file) = &self.file else { return Ok(false) };
+        Ok(!file.is_at_path().await?)
     }
 
     /// Makes the record durable, usually with one fsync. It replaces the file instead if the record is too
@@ -53,7 +65,7 @@ impl RecordFile {
         }
 
         self.file = None;
-        atomic::replace(disk, &part_dir.join(STATE_RECORD_FILE), &encoded.to_file(), FILE_MODE).await?;
+        atomic::replace(disk, &part_dir.join(STATE_RECORD_FILE), &encoded.to_file(), RECORDS_MODE).await?;
         // The record is durable. Without a free file handle, the next write replaces the file again.
         *self = RecordFile::open(disk, part_dir, &encoded).await.unwrap_or_default();
         Ok(())

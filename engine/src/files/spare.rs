@@ -1,4 +1,4 @@
-//! The file with which a store keeps space for the day when its disk is full.
+//! Reserves disk space, so that a store can write a snapshot and purge after its disk has filled up.
 //!
 //! Only its length matters, and a crash may leave any length. `lane/log_lane/spare.rs` says when it is used.
 

@@ -2,6 +2,7 @@
 
 use crate::log_state::catalog::checkpoint_path;
 use crate::log_state::removal::Removed;
+use crate::log_state::state_record::STATE_RECORD_FILE;
 use crate::values::error::reason;
 use crate::values::ids::Offset;
 use crate::values::target::target;
@@ -21,7 +22,7 @@ pub fn mode_of(path: &Path) -> u32 {
     match Name::parse(name) {
         Name::Checkpoint { .. } => SNAPSHOT_MODE,
         Name::Segment(_) => RECORDS_MODE,
-        _ if name == names::BOOTSTRAP_CHECKPOINT => RECORDS_MODE,
+        _ if name == names::BOOTSTRAP_CHECKPOINT || name == STATE_RECORD_FILE => RECORDS_MODE,
         _ => FILE_MODE,
     }
 }

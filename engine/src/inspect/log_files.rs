@@ -7,7 +7,7 @@ use crate::log_state::vote::{Forgotten, NEW_VOTER_FILE};
 use crate::recover::decide::scan_result::{ScanResult, scan_result};
 use crate::recover::decide::store_start::epoch_before;
 use crate::recover::read::dir_kind::{DirKind, dir_kind};
-use crate::recover::read::directory::{check_has_record, read_all_entries, read_dir};
+use crate::recover::read::directory::{check_has_state_record, read_all_entries, read_dir};
 use crate::recover::read::found_dir::{FoundDir, FoundSegment};
 use crate::values::config::LogConfig;
 use crate::values::ids::{Offset, SnapshotId};
@@ -120,7 +120,7 @@ impl LogFiles {
 
     /// Why the open of a store would refuse it, if its state record is lost together with `kraftlog.state`.
     pub fn missing_state_record(&self, kind: &DirKind) -> Option<OpenError> {
-        check_has_record(&self.part_dir, &self.found, kind.is_stored).err()
+        check_has_state_record(&self.part_dir, &self.found, kind.is_stored).err()
     }
 
     /// What the state record of a store says. `None` for a KRaft log, and for a store of 0.2.0 or an earlier release.
@@ -167,8 +167,8 @@ impl LogFiles {
     }
 
     /// True if a store was discarding its whole log when it stopped, so that it needs no segment.
-    pub fn is_restarting(&self) -> bool {
-        self.found.is_restarting
+    pub fn is_resetting(&self) -> bool {
+        self.found.is_resetting
     }
 
     /// The hard state of a Raft store or the state of a WAL, from any release.

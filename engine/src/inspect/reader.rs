@@ -11,8 +11,8 @@ use crate::recover::read::after_bad_batch::DataEnd;
 use crate::recover::read::found_dir::FoundSegment;
 use crate::recover::read::index_files::IndexFiles;
 use crate::recover::read::log_extent::LogExtent;
+use crate::recover::read::purged_prefix::after_purged_prefix;
 use crate::recover::read::scan::{Expected, Fault, Gathered, Scanned, SegmentStart, scan};
-use crate::recover::read::scan_start::from_scratch;
 use crate::values::config::Role;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::open_error::OpenError;
@@ -37,13 +37,15 @@ pub struct ReadOptions {
 pub struct SegmentsRead {
     /// Where the log begins and ends. After damage or a jump, it can end with the name of an empty segment, in epoch 0.
     pub extent: LogExtent,
+    /// Where the read began in the first segment. In a store, the batches before that are purged.
+    pub first_position: u64,
     /// Where each higher leader epoch begins.
     pub epochs: Vec<EpochEntry>,
     /// No damage and no jump comes after this offset. `None` if the log ends with damage.
     pub undamaged_from: Option<Offset>,
     /// Prepared zeros or an interrupted write after the last batch. Other files can still prove that the log was longer.
     pub tail: Option<Tail>,
-    /// The index files that do not fit their segments. Those of damaged segments are not checked.
+    /// The index files that do not fit their segments. Those of damaged or partly purged segments are not checked.
     pub bad_indexes: Vec<BadIndex>,
     /// The offset index of the last segment has the length that a running Kafka gives it.
     pub has_preallocated_index: bool,
@@ -70,22 +72,25 @@ pub async fn read_segments(
     options: ReadOptions,
     visitor: &mut impl SegmentVisitor,
 ) -> Result<SegmentsRead, IoError> {
+    let begin = after_purged_prefix(disk, &files.part_dir, &files.found).await?;
+    let first_position = begin.start.position;
     let mut reader = Reader {
         disk,
         files,
         options,
         visitor,
-        gathered: from_scratch(files.found.first_base()).gathered,
+        gathered: begin.gathered,
         undamaged_from: Some(Offset::ZERO),
         tail: None,
         bad_indexes: Vec::new(),
         has_preallocated_index: false,
         indexed_end: Offset::ZERO,
     };
-    reader.read_all().await?;
+    reader.read_all(first_position).await?;
 
     Ok(SegmentsRead {
         extent: reader.gathered.extent(files.segments().first().map(|first| first.base)),
+        first_position,
         last: reader.gathered.last,
         last_durable: reader.gathered.check_last_durable(),
         epochs: reader.gathered.epochs,
@@ -129,7 +134,7 @@ struct Current<'a> {
 }
 
 impl<V: SegmentVisitor> Reader<'_, V> {
-    async fn read_all(&mut self) -> Result<(), IoError> {
+    async fn read_all(&mut self, mut position: u64) -> Result<(), IoError> {
         let mut left = self.files.segments();
 
         while let (None, [segment, later @ ..]) = (&self.tail, left) {
@@ -139,16 +144,21 @@ impl<V: SegmentVisitor> Reader<'_, V> {
                 continue;
             }
 
-            if segment.base != self.gathered.end {
+            if segment.base != self.gathered.end && position == 0 {
                 self.visitor.jump(segment, self.gathered.end);
                 self.continue_at(segment.base);
             }
-            self.read_segment(segment, later).await?;
+            self.read_segment(segment, std::mem::take(&mut position), later).await?;
         }
         Ok(())
     }
 
-    async fn read_segment(&mut self, segment: &FoundSegment, later: &[FoundSegment]) -> Result<(), IoError> {
+    async fn read_segment(
+        &mut self,
+        segment: &FoundSegment,
+        from: u64,
+        later: &[FoundSegment],
+    ) -> Result<(), IoError> {
         let part_dir = &self.files.part_dir;
         // Before the segment, so that a running node cannot make them look newer than it.
         let index_files =
@@ -157,7 +167,7 @@ impl<V: SegmentVisitor> Reader<'_, V> {
         let file = &*self.disk.open(&segment.path, OpenHow::Read).await?;
         let mut current = Current { segment, file, later, damaged_places: 0 };
 
-        let mut scanned = self.scan(&current, 0, &mut indexes).await?;
+        let mut scanned = self.scan(&current, from, &mut indexes).await?;
         while let Some(position) = self.next_position(&mut current, &scanned).await? {
             scanned = self.scan(&current, position, &mut indexes).await?;
         }
@@ -165,7 +175,7 @@ impl<V: SegmentVisitor> Reader<'_, V> {
 
         self.indexed_end = indexes.end_beyond(scanned.valid);
         self.has_preallocated_index = indexes.is_preallocated();
-        if current.damaged_places == 0 {
+        if current.damaged_places == 0 && from == 0 {
             self.bad_indexes.extend(indexes.finish(part_dir, scanned, later.is_empty()));
         }
         Ok(())

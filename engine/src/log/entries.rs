@@ -36,7 +36,7 @@ impl MetadataLog {
 
     /// As [`queue_entries`](Self::queue_entries), but commits them on this thread if the log lane sleeps. Not
     /// for a future that may be dropped.
-    pub(crate) async fn commit_entries(
+    pub(crate) async fn write_entries_inline(
         &self,
         entries: Entries,
         permit: Permit,
@@ -48,7 +48,7 @@ impl MetadataLog {
 
     fn push_entries(&self, tail: &mut Tail<'_>, entries: Entries) -> Result<Ticket, AppendError> {
         let Entries { bytes, batches, known } = entries;
-        // A lost append explains a gap better than the gap does.
+        // Report a lost append first, because it is the cause of the gap.
         if let Some(cause) = tail.order.take_lost_append(known) {
             return Err(AppendError::EarlierFailed(cause));
         }

@@ -85,7 +85,7 @@ pub(super) fn build_at_end<R: AsRef<[u8]>>(
     if header.records_count > config.batch_records_max {
         return Err(too_large(config, header.size(), header.records_count));
     }
-    check_fits_segment(header.size(), config.leader_segment_bytes_max())?;
+    check_fits_segment(header.size(), config.leader_batch_bytes_max())?;
 
     if config.check_records {
         check_records(config, &Batch::parse(&bytes[start..]).map_err(bad_batch)?)

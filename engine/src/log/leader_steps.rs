@@ -158,7 +158,7 @@ impl MetadataLog {
 
             // Most fetches come from observers, which commit nothing.
             if is_voter {
-                state.commit_by_majority();
+                state.advance_high_watermark();
                 self.shared().record_commits(state);
             }
             noted.transpose()?;

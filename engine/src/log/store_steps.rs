@@ -21,7 +21,7 @@ impl MetadataLog {
     }
 
     /// Commits the records below `end`, including queued ones.
-    pub(crate) fn commit_queued(&self, end: Offset) {
+    pub(crate) fn advance_commit_index(&self, end: Offset) {
         let shared = self.shared();
         let has_risen = shared.log_queue.with(|order, _| {
             shared.log_state.change_quietly(|log| {

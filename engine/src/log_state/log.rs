@@ -114,7 +114,7 @@ pub(crate) struct LogState {
     /// In a store: the records below this offset are committed as soon as they are durable.
     pub(super) commit_goal: Offset,
     /// In a store: its snapshot, also if the file is lost and [`snapshots`](Self::snapshots) does not list it.
-    pub(crate) store_snapshot: Option<SnapshotId>,
+    pub(crate) current_snapshot: Option<SnapshotId>,
     fence: Arc<Fence>,
 }
 
@@ -190,7 +190,7 @@ impl LogState {
             snapshots,
             replicas: None,
             commit_goal: Offset::ZERO,
-            store_snapshot: None,
+            current_snapshot: None,
             fence,
         };
         for segment in segments {
@@ -234,7 +234,7 @@ impl LogState {
     pub(crate) fn synced(&mut self, end: Offset) {
         assert!(end >= self.durable_end, "durable end {} goes back to {end}", self.durable_end);
         (self.durable_end, self.has_unwritten_group) = (end, false);
-        self.commit_by_majority();
+        self.advance_high_watermark();
         self.check_end();
     }
 
@@ -290,7 +290,7 @@ impl LogState {
     }
 
     /// As [`prepare_truncation`](LogState::prepare_truncation), for a store that discards its log, which lacks the entry before `id`.
-    pub(crate) fn prepare_restart(&mut self, id: SnapshotId) -> Result<(), Offset> {
+    pub(crate) fn prepare_reset(&mut self, id: SnapshotId) -> Result<(), Offset> {
         let committed = self.lowest_end();
         if id.end_offset <= committed || self.epoch_at(committed - 1) > Some(id.epoch) {
             return Err(committed);
@@ -299,18 +299,18 @@ impl LogState {
     }
 
     /// A store discards its log, which continues after `id`. Returns the old segments.
-    pub(crate) fn restart(&mut self, id: SnapshotId) -> Vec<Offset> {
+    pub(crate) fn reset(&mut self, id: SnapshotId) -> Vec<Offset> {
         let segments = self.segments().map(|segment| segment.base).collect();
         self.replace_by(id, None, None).expect("there is no kraft.version to refuse");
         segments
     }
 
     /// The only snapshot of a store is this one now. Returns the previous one, if its file has another name.
-    pub(crate) fn set_store_snapshot(&mut self, id: SnapshotId, bytes: u64) -> Option<SnapshotId> {
+    pub(crate) fn set_current_snapshot(&mut self, id: SnapshotId, bytes: u64) -> Option<SnapshotId> {
         self.snapshots = Catalog::default();
         self.snapshots.insert(id, bytes);
         self.raise_high_watermark(id.end_offset);
-        self.store_snapshot.replace(id).filter(|previous| *previous != id)
+        self.current_snapshot.replace(id).filter(|previous| *previous != id)
     }
 
     /// The queued records are gone, so other ones may get their offsets.
@@ -634,7 +634,7 @@ impl LogState {
         State {
             start: self.start,
             start_epoch: if self.is_store { self.epoch_before } else { Epoch::ZERO },
-            snapshot: self.store_snapshot,
+            snapshot: self.current_snapshot,
             durable_end: self.durable_end,
             last: self.last,
             committed: self.committed(),

@@ -18,7 +18,7 @@ impl LogState {
     /// In a store: the records below `end` are committed, including those that are not written yet.
     pub(crate) fn commit_when_durable(&mut self, end: Offset) {
         self.commit_goal = self.commit_goal.max(end);
-        self.commit_by_majority();
+        self.advance_high_watermark();
     }
 
     /// The high watermark that the log will have when the queued records are durable.
@@ -51,8 +51,8 @@ impl LogState {
         self.replicas.as_mut().map(|replicas| &mut replicas.commit_times)
     }
 
-    /// Commits what is durable on a majority of the voters.
-    pub(crate) fn commit_by_majority(&mut self) {
+    /// Commits what is durable on a majority of the voters, or, in a store, below its commit goal.
+    pub(crate) fn advance_high_watermark(&mut self) {
         let own_end = self.ends().durable_end;
         if self.commit_goal > Offset::ZERO {
             return self.quorum_committed(self.commit_goal, own_end);

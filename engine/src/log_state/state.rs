@@ -5,7 +5,8 @@
 //! epoch, and CRC of its last batch; min(high watermark, durable end); the leader epochs below the durable
 //! end; what the file announces of the next groups; whether the log was shortened, or changed by another process. *Hints* only save work, and are ignored if anything disagrees with
 //! them: the clean flag, the log start, the lengths of the segments, the position of the last batch, the
-//! offsets of control records, and the marks.
+//! offsets of control records, and the marks. The kind of the log is binding, and in a store, so are the log start,
+//! the snapshot, and the number of the state record.
 //!
 //! The file is text. Its last line has the CRC-32C of all lines before it. It is replaced in one step and
 //! never removed, and Kafka ignores it. A damaged file counts as missing, and the open report says so.
@@ -125,6 +126,7 @@ pub(crate) struct State {
     pub(crate) snapshot: Option<SnapshotId>,
     /// In a store: the number of its newest [state record](crate::log_state::state_record).
     pub(crate) record_number: u64,
+    /// Only in a state record.
     pub(crate) continues: Option<Continues>,
 }
 

@@ -11,9 +11,10 @@
 //! Version 1, which 0.2.0 wrote, has only a number and the hard state. The first open replaces it.
 
 use crate::log_state::state::State;
+use crate::values::ids::Offset;
 use crate::values::kind::LogKind;
 use crate::values::outcome::store_error::HARD_STATE_BYTES_MAX;
-use bytes::{BufMut, Bytes};
+use bytes::{Buf, BufMut, Bytes};
 use kraftlog_codecs::crc::crc32c;
 
 /// Name of the file in the partition directory.
@@ -123,6 +124,14 @@ impl DecodedFile {
         }
     }
 
+    /// The end of the log when the record was written; 0 in version 1.
+    pub(crate) fn durable_end(&self) -> Offset {
+        match self {
+            DecodedFile::Version2(newest) => newest.record.state.durable_end,
+            _ => Offset::ZERO,
+        }
+    }
+
     pub(crate) fn hard_state(&self) -> Option<&Bytes> {
         match self {
             DecodedFile::Version1 { hard_state, .. } => Some(hard_state),
@@ -167,7 +176,7 @@ fn newest_record(file: &[u8]) -> Option<NewestRecord> {
 fn decode_copy(space: &[u8], slot: usize) -> Option<(StateRecord, EncodedRecord)> {
     let mut rest = space.strip_prefix(VERSION_2)?;
     let (capacity, text_len, hard_state_len) =
-        (take_u32(&mut rest)?, take_u32(&mut rest)?, take_u32(&mut rest)?);
+        (rest.try_get_u32().ok()?, rest.try_get_u32().ok()?, rest.try_get_u32().ok()?);
     let text = rest.split_off(..text_len as usize)?;
     let hard_state = match hard_state_len {
         NO_HARD_STATE => None,
@@ -176,7 +185,7 @@ fn decode_copy(space: &[u8], slot: usize) -> Option<(StateRecord, EncodedRecord)
 
     let checked = &space[..space.len() - rest.len()];
     // In a file that has lost its second half, the capacity differs, so its first slot does not count.
-    if take_u32(&mut rest)? != crc32c(checked) || capacity as usize != space.len() {
+    if rest.try_get_u32().ok()? != crc32c(checked) || capacity as usize != space.len() {
         return None;
     }
 
@@ -189,12 +198,6 @@ fn decode_copy(space: &[u8], slot: usize) -> Option<(StateRecord, EncodedRecord)
     let copy = Bytes::copy_from_slice(&space[..space.len() - rest.len()]);
     let record = StateRecord { state, hard_state: hard_state.map(Bytes::copy_from_slice) };
     Some((record, EncodedRecord { copy, capacity: space.len(), slot }))
-}
-
-fn take_u32(bytes: &mut &[u8]) -> Option<u32> {
-    let (number, rest) = bytes.split_first_chunk()?;
-    *bytes = rest;
-    Some(u32::from_be_bytes(*number))
 }
 
 #[cfg(test)]

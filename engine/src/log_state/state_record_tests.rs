@@ -88,6 +88,7 @@ fn the_largest_record_fits_the_limit_of_the_reader() {
 
     let found = read(&largest.clone().encode(0).to_file()).expect("a record");
     assert_eq!(found.hard_state, largest.hard_state);
+    assert_eq!(found.state.epochs.len(), LIST_ENTRIES_MAX);
     assert!(largest.state.epochs.ends_with(&found.state.epochs));
 }
 

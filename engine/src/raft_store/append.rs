@@ -3,11 +3,12 @@
 use crate::lane::shared::ops::PurgeTo;
 use crate::log::entries::Entries;
 use crate::raft_store::entry::epoch;
-use crate::store::handle::{Store, append_error, check_count, offset};
+use crate::store::handle::{Store, check_count, offset, translate_append_error};
 use crate::sync::semaphore::Permit;
 use crate::values::engine_error::EngineError;
-use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::ids::Offset;
 use crate::values::outcome::append::AppendError;
+use crate::values::outcome::store_error::StoreError;
 use kraftlog_codecs::batch::{HEADER_BYTES, data_record_bytes};
 
 /// A failure while the batches are built.
@@ -15,11 +16,12 @@ struct NotBuilt(EngineError);
 
 impl From<AppendError> for NotBuilt {
     fn from(error: AppendError) -> NotBuilt {
-        NotBuilt(append_error(error))
+        NotBuilt(translate_append_error(error))
     }
 }
 
-/// Builds the batches, and waits until the queue can take them. `None` if there are no entries.
+/// Builds the batches, and waits until the queue can take them. A new store moves its start to `first_index`.
+/// `None` if there are no entries.
 pub(super) async fn prepare<R: AsRef<[u8]>>(
     store: &Store,
     first_index: u64,
@@ -39,14 +41,15 @@ pub(super) async fn prepare<R: AsRef<[u8]>>(
         return Ok(None);
     }
 
-    // After a failure, the entries before `first` are missing instead.
-    let (is_new, is_held) = shared
-        .log_queue
-        .with(|order, _| (order.next == Offset::ZERO && order.failure.is_none(), order.holds > 0));
-    if is_held {
-        Box::pin(log.wait_for_queue()).await?;
-    } else if is_new && first > Offset::ZERO {
-        Box::pin(store.purge(PurgeTo::Entry(SnapshotId { end_offset: first, epoch: Epoch::ZERO }))).await?;
+    let (is_new, is_held) = shared.log_queue.with(|order, _| (order.is_new(), order.holds > 0));
+    if is_held || is_new && first > Offset::ZERO {
+        // This also waits for a truncation. The lane decides, because another first append may be queued.
+        Box::pin(store.move_start(PurgeTo::FirstIndex(first))).await?;
+    }
+
+    let start = log.start_offset();
+    if first < start {
+        return Err(StoreError::Purged { position: first_index, start: start.position() }.into());
     }
     Ok(Some((entries, permit)))
 }

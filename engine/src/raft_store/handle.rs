@@ -6,7 +6,7 @@ use crate::metrics::Metrics;
 use crate::raft_store::entry::{Entry, EntryId};
 use crate::raft_store::options::RaftStoreOptions;
 use crate::raft_store::{append, read};
-use crate::store::handle::{Store, append_error, bound, log_error};
+use crate::store::handle::{Store, bound, translate_append_error, translate_log_error};
 use crate::store::open::lock_dir;
 use crate::store::snapshot::{METADATA_PREFIX, SnapshotReader, SnapshotWriter};
 use crate::store::ticket::Ticket;
@@ -57,7 +57,7 @@ use std::path::Path;
 ///
 /// Each error converts to an [`io::Error`](std::io::Error). After a failed fsync, all writes fail with the kind
 /// [`Fenced`](crate::ErrorKind::Fenced) until you close the store and open it again. On a full disk, appends fail
-/// with the kind [`Retry`](crate::ErrorKind::Retry); votes, truncations, purges, and a snapshot of up to 1 MiB
+/// with the kind [`Retry`](crate::ErrorKind::Retry); votes, truncations, purges, and a snapshot of almost 1 MiB
 /// still work.
 ///
 /// # Limits
@@ -85,7 +85,7 @@ impl RaftStoreOptions {
     /// As [`RaftStore::open`], with these options.
     ///
     /// # Errors
-    /// Those of [`RaftStore::open`].
+    /// The same as for [`RaftStore::open`].
     pub async fn open(&self, path: impl AsRef<Path>) -> Result<RaftStore, EngineError> {
         let dir = lock_dir(path.as_ref().to_path_buf(), self.backend).await?;
         Ok(self.open_in(dir).await?.0)
@@ -96,7 +96,7 @@ impl RaftStoreOptions {
     /// Also returns what the recovery found.
     ///
     /// # Errors
-    /// Those of [`RaftStore::open`].
+    /// The same as for [`RaftStore::open`].
     pub async fn open_in(&self, dir: MetadataDir) -> Result<(RaftStore, OpenReport), EngineError> {
         let (store, report) = Store::open(dir, self.config()).await?;
         Ok((RaftStore { store }, report))
@@ -116,8 +116,8 @@ impl RaftStore {
     }
 
     /// Replaces the hard state, with one fsync: your encoding of the term, the vote, and whatever else is small and
-    /// must not be lost. The commit index becomes durable with it, and all earlier appends have completed. A crash
-    /// leaves the old state or the new one.
+    /// must not be lost. The commit index becomes durable with it. It is written after all earlier appends, but also
+    /// if one of them has failed. A crash leaves the old state or the new one.
     ///
     /// # Errors
     /// [`StateTooLarge`](crate::store::StoreError::StateTooLarge) above 1 MiB. After an error of the disk, the next
@@ -137,8 +137,11 @@ impl RaftStore {
     }
 
     /// Queues entries, each a term and any bytes. The first one gets `first_index`, which must be
-    /// [`indexes().end`](Self::indexes); to replace entries, [truncate](Self::truncate_to) first. Only a new store
-    /// may begin at any index, such as 1, as if the entries before it were purged in term 0.
+    /// [`indexes().end`](Self::indexes); to replace entries, [truncate](Self::truncate_to) first. Tasks that append must
+    /// take turns, as the one task of a Raft does.
+    ///
+    /// A new store begins at the index of its first append: 0 with openraft, 1 with raft-rs. The indexes before that
+    /// count as purged in term 0, and therefore as committed.
     ///
     /// On return, all reads include the entries, but they are durable only after [`Ticket::durable`]. A crash can
     /// keep the first entries of a call and lose the others. The call waits only while the
@@ -158,7 +161,7 @@ impl RaftStore {
     ) -> Result<Ticket, EngineError> {
         match append::prepare(&self.store, first_index, entries.into_iter()).await? {
             Some((entries, permit)) => {
-                self.store.log.queue_entries(entries, permit).map(Ticket::new).map_err(append_error)
+                self.store.log.queue_entries(entries, permit).map(Ticket::new).map_err(translate_append_error)
             }
             None => Ok(Ticket::empty(first_index)),
         }
@@ -168,7 +171,7 @@ impl RaftStore {
     /// faster than `block_on`: if the store is idle, this thread writes them itself.
     ///
     /// # Errors
-    /// Those of [`append_entries`](Self::append_entries) and [`Ticket::durable`].
+    /// The same as for [`append_entries`](Self::append_entries) and [`Ticket::durable`].
     ///
     /// # Panics
     /// On the thread of the store's [`LocalExecutor`](crate::io::LocalExecutor), if it has one.
@@ -182,7 +185,11 @@ impl RaftStore {
             if let Some((entries, permit)) =
                 append::prepare(&self.store, first_index, entries.into_iter()).await?
             {
-                log.commit_entries(entries, permit).await.map_err(append_error)?.durable().await?;
+                log.write_entries_inline(entries, permit)
+                    .await
+                    .map_err(translate_append_error)?
+                    .durable()
+                    .await?;
             }
             Ok(())
         })
@@ -231,17 +238,18 @@ impl RaftStore {
     #[doc(alias("truncate", "delete_conflict_logs_since"))]
     pub async fn truncate_to(&self, index: u64) -> Result<(), EngineError> {
         let log = &self.store.log;
-        log.truncate_to(bound(index).max(log.start_offset())).await.map(drop).map_err(log_error)
+        log.truncate_to(bound(index).max(log.start_offset())).await.map(drop).map_err(translate_log_error)
     }
 
     /// Marks the entries up to and including `index` as committed, so that no truncation can remove them. The
-    /// commit index never decreases, and stops at the last entry.
+    /// commit index never decreases, and stops at the last entry. It changes at once, so wait for a truncation
+    /// before you commit any index that it removes.
     ///
     /// It costs no fsync. It becomes durable with the next [`save_hard_state`](Self::save_hard_state), purge, or
     /// close, or else about a second later. So a crash can leave an earlier commit index, which Raft allows.
     #[doc(alias("save_committed"))]
     pub fn set_commit_index(&self, index: u64) {
-        self.store.log.commit_queued(bound(index.saturating_add(1)));
+        self.store.log.advance_commit_index(bound(index.saturating_add(1)));
     }
 
     /// The last index that is known to be committed. A snapshot and a purge raise it, too. `None` if there is none.
@@ -293,9 +301,15 @@ impl RaftStore {
     /// committed. It is durable on return, after one fsync; the files are deleted in the background. An entry that
     /// is purged already changes nothing.
     ///
-    /// If the store has a snapshot, the purge stops at its last entry. If you keep your snapshots elsewhere, make
-    /// the one that includes `last` durable first. When the log lacks `last`, as after a snapshot from the leader,
-    /// the whole log is discarded, and continues at `last.index + 1`.
+    /// If the store has a snapshot, the purge stops at its last entry. While you write the first snapshot, it stops
+    /// at the last entry of that one.
+    ///
+    /// If you keep your snapshots elsewhere, make the one that includes `last` durable first. When the log lacks
+    /// `last`, as after a snapshot from the leader, and no snapshot in the store stops the purge, the whole log is
+    /// discarded, and continues at `last.index + 1`.
+    ///
+    /// Two cases take longer. The first purge after an open reads the snapshot, to check that it is intact. With
+    /// less than 64 MiB of free space, a purge waits until its files are deleted.
     ///
     /// # Errors
     /// [`ReplacesCommitted`](crate::store::StoreError::ReplacesCommitted) if `last` contradicts committed entries.
@@ -332,7 +346,7 @@ impl RaftStore {
     /// repeats the result of the first. Dropping the last clone closes it too, but in the background.
     ///
     /// # Errors
-    /// Those of [`flush`](Self::flush). The store is closed anyway.
+    /// The same as for [`flush`](Self::flush). The store is closed anyway.
     pub async fn close(&self) -> Result<(), EngineError> {
         self.store.close().await
     }

@@ -3,7 +3,7 @@
 use crate::log_state::epochs::epoch_at;
 use crate::log_state::log::Ends;
 use crate::raft_store::entry::Entry;
-use crate::store::handle::{Store, bound, log_error};
+use crate::store::handle::{Store, bound, translate_log_error};
 use crate::store::records::for_each_record;
 use crate::values::engine_error::EngineError;
 use crate::values::ids::{Epoch, Offset};
@@ -57,7 +57,7 @@ pub(super) async fn entries(
         let (cut_before, queued) = (last_cut(), store.queued_range());
         let range = from.unwrap_or(queued.start)..end.min(queued.end);
         if range.start < queued.start && range.start < end {
-            return Err(log_error(LogError::OutOfRange {
+            return Err(translate_log_error(LogError::OutOfRange {
                 offset: range.start,
                 start: queued.start,
                 end: queued.end,
@@ -93,7 +93,7 @@ async fn read_range(
 
         let fetched = match log.read(next, Isolation::Uncommitted, read_bytes).await {
             Err(LogError::OutOfRange { end, .. }) if next > end => break,
-            fetched => fetched.map_err(log_error)?,
+            fetched => fetched.map_err(translate_log_error)?,
         };
         if fetched.next <= next {
             break;

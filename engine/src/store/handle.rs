@@ -47,7 +47,11 @@ impl Store {
         if to.start() > self.log.start_offset() {
             Box::pin(self.verify_snapshot()).await?;
         }
+        self.move_start(to).await
+    }
 
+    /// As [`purge`](Store::purge), without a check of the snapshot.
+    pub(crate) async fn move_start(&self, to: PurgeTo) -> Result<u64, EngineError> {
         let (shared, (answer, purged)) = (self.log.shared(), oneshot());
         shared.log_queue.push(LogOp::Purge { to, answer })?;
         Ok(shared.answer(purged).await??.position())
@@ -82,7 +86,7 @@ pub(crate) fn check_count(items: &impl Iterator, item_bytes_min: u64) -> Result<
 }
 
 /// Translates the refusals of an append from Kafka's terms.
-pub(crate) fn append_error(error: AppendError) -> EngineError {
+pub(crate) fn translate_append_error(error: AppendError) -> EngineError {
     let refusal = match error {
         AppendError::Gap { given, end } | AppendError::Overlap { given, end } => {
             StoreError::NotNextIndex { index: given.position(), next: end.position() }
@@ -100,7 +104,7 @@ pub(crate) fn append_error(error: AppendError) -> EngineError {
 }
 
 /// Translates the refusals of a read or a truncation from Kafka's terms.
-pub(crate) fn log_error(error: LogError) -> EngineError {
+pub(crate) fn translate_log_error(error: LogError) -> EngineError {
     let refusal = match error {
         LogError::OutOfRange { offset, start, .. } if offset < start => {
             StoreError::Purged { position: offset.position(), start: start.position() }

@@ -36,7 +36,7 @@ pub(crate) async fn lock_dir(path: PathBuf, backend: BackendChoice) -> Result<Me
 }
 
 impl Store {
-    /// `config` is derived from [`LogConfig::for_store`].
+    /// Recovers the log in `dir`. `config` is derived from [`LogConfig::for_store`].
     pub(crate) async fn open(
         dir: MetadataDir,
         config: LogConfig,

@@ -45,7 +45,7 @@ pub struct SnapshotReader {
 impl Store {
     /// The newest snapshot, also if its file is lost.
     pub(crate) fn snapshot_id(&self) -> Option<SnapshotId> {
-        self.log.shared().log_state.with(|log| log.store_snapshot)
+        self.log.shared().log_state.with(|log| log.current_snapshot)
     }
 
     pub(crate) async fn create_snapshot(&self, id: SnapshotId) -> Result<SnapshotWriter, EngineError> {
@@ -72,7 +72,7 @@ impl Store {
                 Err(SnapshotError::Unknown { .. }) => {
                     return Err(StoreError::SnapshotLost { path: self.log.snapshot_path(id) }.into());
                 }
-                Err(error) => return Err(error.into()),
+                Err(error) => return Err(translate_read_error(error)),
             }
         }
     }
@@ -91,7 +91,7 @@ impl Store {
         }
 
         if let Some(SnapshotReader { mut reader, .. }) = self.open_snapshot().await? {
-            while reader.next_batch().await?.is_some() {}
+            while reader.next_batch().await.map_err(translate_read_error)?.is_some() {}
             snapshots.verified(reader.id());
         }
         Ok(())
@@ -111,10 +111,10 @@ impl SnapshotWriter {
     }
 
     /// Adds separate records. [`SnapshotReader::next_bytes`] returns each of them as one piece, so they need no
-    /// framing of your own.
+    /// framing of your own. To copy a snapshot, `append` each piece; `write_all` would not keep the boundaries.
     ///
     /// # Errors
-    /// Those of [`write_all`](Self::write_all). A record must be smaller than 2 GiB.
+    /// The same as for [`write_all`](Self::write_all). A record must be smaller than 2 GiB.
     ///
     /// # Cancel safety
     /// Dropping the future adds none of the records.
@@ -128,7 +128,7 @@ impl SnapshotWriter {
     /// A crash leaves the previous snapshot or this one.
     ///
     /// # Errors
-    /// Those of the disk. The previous snapshot is still valid then, although the next open may find this one.
+    /// The same as for the disk. The previous snapshot is still valid then, although the next open may find this one.
     ///
     /// # Cancel safety
     /// The snapshot may be stored anyway.
@@ -155,7 +155,7 @@ impl SnapshotReader {
 
     /// To be called before the first read.
     pub(crate) async fn take_metadata(&mut self) -> Result<Bytes, EngineError> {
-        self.first = self.reader.next_bytes().await?;
+        self.first = self.next_bytes().await?;
         let record = self.first.take_if(|first| first.starts_with(METADATA_PREFIX));
         // A slice would keep the whole batch in memory.
         Ok(record.map_or_else(Bytes::new, |record| Bytes::copy_from_slice(&record[METADATA_PREFIX.len()..])))
@@ -172,14 +172,14 @@ impl SnapshotReader {
     pub async fn next_bytes(&mut self) -> Result<Option<Bytes>, EngineError> {
         match self.first.take() {
             Some(first) => Ok(Some(first)),
-            None => Ok(self.reader.next_bytes().await?),
+            None => self.reader.next_bytes().await.map_err(translate_read_error),
         }
     }
 
     /// All remaining bytes, in one buffer.
     ///
     /// # Errors
-    /// Those of [`next_bytes`](Self::next_bytes).
+    /// The same as for [`next_bytes`](Self::next_bytes).
     pub async fn read_to_end(mut self) -> Result<Vec<u8>, EngineError> {
         let mut bytes = Vec::new();
         while let Some(piece) = self.next_bytes().await? {
@@ -192,5 +192,15 @@ impl SnapshotReader {
 impl fmt::Debug for SnapshotReader {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.reader.fmt(f)
+    }
+}
+
+/// A store has no older snapshot to which its caller could turn.
+fn translate_read_error(error: SnapshotError) -> EngineError {
+    match error {
+        SnapshotError::Invalid { path, fault } if !fault.is_not_understood() => {
+            StoreError::SnapshotLost { path }.into()
+        }
+        other => other.into(),
     }
 }

@@ -34,7 +34,7 @@ impl Ticket {
     }
 
     /// Waits until the append is on stable storage. Tickets complete in the order of their appends, and appends
-    /// that wait at the same time share one fsync.
+    /// that wait at the same time share one fsync. The ticket of an empty append is complete at once.
     ///
     /// # Errors
     /// After the kind [`Fenced`](crate::ErrorKind::Fenced), the next open shows whether the append is in the log.

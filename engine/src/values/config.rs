@@ -197,7 +197,7 @@ impl LogConfig {
 
     /// The largest batch of a leader. In a store, one that exceeds a segment gets a segment of its own.
     #[inline]
-    pub(crate) fn leader_segment_bytes_max(&self) -> u64 {
+    pub(crate) fn leader_batch_bytes_max(&self) -> u64 {
         if self.kind.is_store() { SEGMENT_BYTES_MAX } else { self.segment_bytes_max }
     }
 

@@ -19,6 +19,7 @@ impl Offset {
     /// As a store presents it: the offset of a record, or the index of an entry. A store has no negative ones.
     #[inline]
     pub(crate) fn position(self) -> u64 {
+        debug_assert!(self.0 >= 0, "a negative offset in a store");
         self.0.unsigned_abs()
     }
 }

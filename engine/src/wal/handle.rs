@@ -3,7 +3,7 @@
 use crate::files::dir::MetadataDir;
 use crate::lane::shared::ops::PurgeTo;
 use crate::metrics::Metrics;
-use crate::store::handle::{Store, append_error, bound, check_count};
+use crate::store::handle::{Store, bound, check_count, translate_append_error};
 use crate::store::open::lock_dir;
 use crate::store::snapshot::{SnapshotReader, SnapshotWriter};
 use crate::store::ticket::Ticket;
@@ -33,7 +33,7 @@ use std::path::Path;
 /// let job = records.next().await.expect("the WAL is open")?;
 /// assert_eq!((job.offset, &job.bytes[..]), (0, &b"a"[..]));
 ///
-/// let position = job.offset + 1;
+/// let position = job.offset + 1; // without a saved state, a consumer begins at `wal.offsets().start`
 /// wal.save_state(position.to_be_bytes()).await?; // `state` returns it after a restart
 /// wal.purge_before(position).await?;
 /// wal.close().await
@@ -59,7 +59,7 @@ use std::path::Path;
 /// async fn load(wal: &Wal) -> Result<Vec<u8>, EngineError> {
 ///     let (mut state, from) = match wal.open_snapshot().await? {
 ///         Some(snapshot) => (snapshot.reader.read_to_end().await?, snapshot.end),
-///         None => (Vec::new(), wal.offsets().start),
+///         None => (Vec::new(), 0),
 ///     };
 ///     let mut records = wal.records_from(from).until(wal.offsets().end);
 ///     while let Some(record) = records.next().await {
@@ -90,7 +90,7 @@ use std::path::Path;
 /// # A full disk
 ///
 /// Appends then fail with the kind [`Retry`](crate::ErrorKind::Retry). Reads, `save_state`, and purges still work.
-/// So does a snapshot of up to 1 MiB, for which the WAL reserves space.
+/// So does a snapshot of almost 1 MiB, for which the WAL reserves space.
 #[derive(Debug, Clone)]
 #[doc(alias("write-ahead log", "journal", "queue"))]
 pub struct Wal {
@@ -113,7 +113,7 @@ impl WalOptions {
     /// As [`Wal::open`], with these options.
     ///
     /// # Errors
-    /// Those of [`Wal::open`].
+    /// The same as for [`Wal::open`].
     pub async fn open(&self, path: impl AsRef<Path>) -> Result<Wal, EngineError> {
         let dir = lock_dir(path.as_ref().to_path_buf(), self.backend).await?;
         Ok(self.open_in(dir).await?.0)
@@ -123,7 +123,7 @@ impl WalOptions {
     /// or a simulated machine. `dir` determines the back end. Also returns what the recovery found.
     ///
     /// # Errors
-    /// Those of [`Wal::open`].
+    /// The same as for [`Wal::open`].
     pub async fn open_in(&self, dir: MetadataDir) -> Result<(Wal, OpenReport), EngineError> {
         let (store, report) = Store::open(dir, self.config()).await?;
         Ok((Wal::new(store), report))
@@ -154,7 +154,7 @@ impl Wal {
     /// Concurrent appends share one fsync. To keep many in flight from one task, use [`submit`](Wal::submit).
     ///
     /// # Errors
-    /// Those of [`submit`](Wal::submit) and [`Ticket::durable`].
+    /// The same as for [`submit`](Wal::submit) and [`Ticket::durable`].
     ///
     /// # Cancel safety
     /// The records may be appended anyway.
@@ -192,7 +192,7 @@ impl Wal {
     /// this thread writes the records itself.
     ///
     /// # Errors
-    /// Those of [`append`](Wal::append).
+    /// The same as for [`append`](Wal::append).
     ///
     /// # Panics
     /// On the thread of the log's [`LocalExecutor`](crate::io::LocalExecutor), if it has one.
@@ -208,7 +208,7 @@ impl Wal {
 
     fn end_if_empty(&self, error: AppendError) -> Result<u64, EngineError> {
         if !matches!(error, AppendError::Empty) {
-            return Err(append_error(error));
+            return Err(translate_append_error(error));
         }
         self.store.log.check_writable()?;
         Ok(self.store.queued_range().end.position())
@@ -232,7 +232,10 @@ impl Wal {
     }
 
     /// Replaces a small state of yours, such as the position of a consumer, with one fsync. On return it is
-    /// durable, and all earlier appends have completed. A crash leaves the old state or the new one.
+    /// durable. A crash leaves the old state or the new one.
+    ///
+    /// It is written after all earlier appends, but also if one of them has failed. If the state depends on queued
+    /// records, [`flush`](Wal::flush) first.
     ///
     /// # Errors
     /// [`StoreError::StateTooLarge`] above 1 MiB. After an error of the disk, the next open finds either state.
@@ -276,7 +279,8 @@ impl Wal {
         self.store.create_snapshot(SnapshotId { end_offset, epoch }).await
     }
 
-    /// Opens the newest snapshot. `None` if there is none, or if it is lost but no record was ever purged.
+    /// Opens the newest snapshot. `None` if there is none, or if it is lost but no record was ever purged. Then
+    /// read from offset 0, so that missing records are an error.
     ///
     /// # Errors
     /// The kind [`Corrupt`](crate::ErrorKind::Corrupt) if it is damaged or missing.
@@ -290,7 +294,11 @@ impl Wal {
     ///
     /// Use it for records that you no longer need, as in a queue. If the WAL has a snapshot, the purge stops at the
     /// end of that snapshot, because your state needs the later records. If you rebuild a state from this WAL, call
-    /// [`purge_to_snapshot`](Wal::purge_to_snapshot) instead, which is also safe before the first snapshot.
+    /// [`purge_to_snapshot`](Wal::purge_to_snapshot) instead, which is also safe before the first snapshot. While you
+    /// write the first snapshot, a purge stops at the end of that one.
+    ///
+    /// Two cases take longer. The first purge after an open reads the snapshot, to check that it is intact. With
+    /// less than 64 MiB of free space, a purge waits until its files are deleted.
     ///
     /// # Errors
     /// [`StoreError::BeyondEnd`]. The kind [`Corrupt`](crate::ErrorKind::Corrupt) if the snapshot is damaged.
@@ -326,7 +334,7 @@ impl Wal {
     /// the first. A process that ends without it loses nothing that was durable.
     ///
     /// # Errors
-    /// Those of [`flush`](Wal::flush). The WAL is closed anyway.
+    /// The same as for [`flush`](Wal::flush). The WAL is closed anyway.
     pub async fn close(&self) -> Result<(), EngineError> {
         self.store.close().await
     }

@@ -31,7 +31,8 @@ pub struct WalOptions {
     /// Whether to use io_uring. The variable `KRAFTLOG_IO` overrides it.
     pub backend: BackendChoice,
     /// Opens a damaged WAL instead of refusing it, and **gives up acknowledged data**: all records from the first
-    /// damaged one on, and a damaged snapshot or saved state. New records can reuse the lost offsets.
+    /// damaged one on, and a damaged snapshot or saved state. New records reuse the lost offsets, so a state that
+    /// was saved after a lost record is given up, too. [`open_in`](Self::open_in) reports what is left.
     ///
     /// Copy the directory first, and set this for one open only. That open reads the whole log.
     pub salvage: bool,

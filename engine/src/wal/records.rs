@@ -1,6 +1,6 @@
 //! The stream of the records of a WAL.
 
-use crate::store::handle::{Store, bound, log_error};
+use crate::store::handle::{Store, bound, translate_log_error};
 use crate::store::records::for_each_record;
 use crate::values::engine_error::EngineError;
 use crate::values::ids::Offset;
@@ -79,7 +79,7 @@ impl Records {
             let ends = self.store.log.ends();
             if self.next < ends.start {
                 let purged = LogError::OutOfRange { offset: self.next, start: ends.start, end: ends.end };
-                return Poll::Ready(Err(log_error(purged)));
+                return Poll::Ready(Err(translate_log_error(purged)));
             }
             if let Some(record) = self.buffered.pop_front() {
                 self.next = self.next + 1;
@@ -93,7 +93,7 @@ impl Records {
             self.read = None;
             self.read_bytes = READ_BYTES_MAX.min(4 * self.read_bytes);
 
-            let Some(fetched) = fetched.map_err(log_error)? else { return Poll::Ready(Ok(None)) };
+            let Some(fetched) = fetched.map_err(translate_log_error)? else { return Poll::Ready(Ok(None)) };
             let _ = for_each_record(&fetched, self.next..fetched.next, |offset, _, bytes| {
                 self.buffered.push_back(Record { offset: offset.position(), bytes });
                 ControlFlow::Continue(())

@@ -5,8 +5,6 @@
 //!
 //! Each tool plans on what [`offline`] has read, judges its plan, and only then writes. The code runs on the caller's thread. Only
 //! `repair` and `restore` write; they hold `.lock` of the directories meanwhile.
-//!
-//! The features `loader` and `image` have no effect: each build has all tools.
 #![forbid(unsafe_code)]
 
 pub mod check;

@@ -95,6 +95,27 @@ fn a_raft_store_with_an_identity_opens_without_writing_it_again() -> Result<(), 
     block_on(store.close())
 }
 
+#[test]
+fn the_migration_keeps_the_older_snapshot_if_the_newest_is_damaged() -> Result<(), EngineError> {
+    let dir = unpack("fd06cba-raft-snapshot");
+    let files = std::fs::read_dir(dir.dir().join(METADATA_PARTITION_DIR)).expect("the folder of the log");
+    let paths = files.map(|entry| entry.expect("an entry").path());
+    let newest = paths.filter(|path| path.extension() == Some("checkpoint".as_ref())).max().expect("one");
+
+    let mut bytes = std::fs::read(&newest).expect("the snapshot");
+    let before_footer = bytes.len() - 80;
+    bytes[before_footer] ^= 1;
+    std::fs::write(&newest, bytes).expect("the damaged snapshot");
+
+    block_on(async {
+        let store = RaftStore::open(dir.dir()).await?;
+        let snapshot = store.open_snapshot().await?.expect("the older snapshot");
+        assert_eq!((snapshot.id.index, store.indexes().start), (29, 30));
+        snapshot.reader.read_to_end().await?;
+        store.close().await
+    })
+}
+
 /// The record that the writer of a WAL makes for this offset.
 pub(crate) fn wal_record(offset: i64) -> Vec<u8> {
     format!("{offset:r>300}").into_bytes()

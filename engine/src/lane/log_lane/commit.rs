@@ -240,7 +240,7 @@ impl LogLane {
         let announced = &mut self.state_file.announced;
         *announced = announced.with(appends(&self.pending).take(group.ops), group.bytes as u64);
         if self.shared.config.kind.is_store() {
-            self.update_record(|_, _| {}).await
+            self.update_state_record(|_, _| {}).await
         } else {
             self.with_space(async |lane| lane.write_state(false).await).await
         }

@@ -1,7 +1,7 @@
 //! Writes and removes the marker of a log that must not vanish. `recover/decide/vanished_log.rs` has its meaning.
 //!
 //! The lane updates it at open, before it acknowledges a change of the voters, and at close. A voter that has got others must lose its
-//! marker, because it can fetch a lost log from them.
+//! marker, because it can fetch a lost log from them. The marker of a store also names its kind.
 
 use crate::files::steps::FILE_MODE;
 use crate::lane::shared::state::LogLane;

@@ -4,7 +4,7 @@
 //! close. `lane/shared/state_file.rs` has its other times.
 
 use crate::files::steps::FILE_MODE;
-use crate::lane::shared::state::{Checkpoint, LogLane};
+use crate::lane::shared::state::{LogLane, ResumePoint};
 use crate::log_state::log::LogState;
 use crate::log_state::state::{Continues, LIST_ENTRIES_MAX, STATE_FILE, State};
 use crate::metrics::Metrics;
@@ -57,33 +57,23 @@ impl LogLane {
     /// Replaces `kraftlog.state` between two groups.
     pub(crate) async fn renew_state(&mut self) {
         // The log may have been idle, so another process may use the directory by now.
-        if self.fence_if_segment_changed().await.is_err() || self.write_state_or_record(false).await.is_err()
-        {
+        if self.fence_if_segment_changed().await.is_err() || self.write_state_or_record().await.is_err() {
             self.state_file.try_later(self.shared.rt.monotonic());
         }
     }
 
     /// On a full disk, the appends of a KRaft log go on in the reserve of the active segment, and the state file needs that space
     /// more. A store puts its commit index into its state record instead, and the file waits.
-    async fn write_state_or_record(&mut self, clean: bool) -> Result<(), IoError> {
+    async fn write_state_or_record(&mut self) -> Result<(), IoError> {
         if !self.shared.config.kind.is_store() {
-            return self.with_space(async |lane| lane.write_state(clean).await).await;
+            return self.with_space(async |lane| lane.write_state(false).await).await;
         }
 
-        let written = self.write_state(clean).await;
+        let written = self.write_state(false).await;
         if written.is_err() && self.shared.fenced().is_none() {
-            self.update_record(|_, _| {}).await?;
+            self.update_state_record(|_, _| {}).await?;
         }
         written
-    }
-
-    /// The last step of a close.
-    pub(crate) async fn write_clean_state(&mut self) -> Result<(), IoError> {
-        if self.shared.config.kind.is_store() {
-            self.write_state_or_record(true).await
-        } else {
-            self.write_state(true).await
-        }
     }
 
     /// Tells the next open that `offset` cannot be read. If this fails, each later replacement of the state file tells it.
@@ -114,8 +104,8 @@ impl LogLane {
         // The state describes the index files too.
         self.write_index_entries().await?;
         self.sync_shortened_index().await?;
-        if self.record.is_uncertain {
-            self.update_record(|_, _| {}).await?;
+        if self.record.is_uncertain || self.record.file.is_gone().await? {
+            self.update_state_record(|_, _| {}).await?;
         }
 
         let begun = self.shared.rt.monotonic();
@@ -125,8 +115,8 @@ impl LogLane {
 
         let (end, last) =
             self.shared.log_state.with(|log_state| (log_state.ends().durable_end, log_state.last_batch()));
-        self.record.checkpoint =
-            Some(Checkpoint { continues: Continues { record_number: self.record.number, end }, last });
+        self.record.resume_point =
+            Some(ResumePoint { continues: Continues { record_number: self.record.number, end }, last });
         Ok(())
     }
 

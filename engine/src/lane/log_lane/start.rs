@@ -164,12 +164,15 @@ impl LogLane {
         let is_salvage = self.shared.config.is_salvage();
         let recorded = found.store_state().and_then(|state| state.snapshot).filter(|_| !is_salvage);
         self.shared.log_state.change(|log| {
-            log.store_snapshot = scan_result.plan.latest.or(recorded);
+            log.current_snapshot = scan_result.plan.latest.or(recorded);
             // Only Kafka's log forgets the high watermark.
             log.raise_high_watermark(log.committed());
         });
-        *self.shared.hard_state.lock() =
-            found.record.as_ref().and_then(|record| record.hard_state().cloned());
+        // New records will reuse the offsets that a salvage gives up, and the state may refer to the old ones.
+        let is_outdated =
+            |record: &&DecodedFile| is_salvage && record.durable_end() > scan_result.gathered.end;
+        let record = found.record.as_ref().filter(|record| !is_outdated(record));
+        *self.shared.hard_state.lock() = record.and_then(|record| record.hard_state().cloned());
 
         let named = found.state.as_ref().map_or(0, |state| state.record_number);
         let number = found.record.as_ref().map_or(named, DecodedFile::number);
@@ -181,7 +184,7 @@ impl LogLane {
         };
 
         if found.store_state().is_none() || is_salvage {
-            self.update_record(|_, _| {}).await.map_err(needs_space(4 * BLOCK_BYTES))?;
+            self.update_state_record(|_, _| {}).await.map_err(needs_space(4 * BLOCK_BYTES))?;
         }
         Ok(())
     }

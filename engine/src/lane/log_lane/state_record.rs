@@ -25,7 +25,7 @@ impl LogLane {
     }
 
     /// Makes the state of the log durable, as `change` leaves it.
-    pub(crate) async fn update_record(
+    pub(crate) async fn update_state_record(
         &mut self,
         change: impl FnOnce(&LogState, &mut State),
     ) -> Result<(), IoError> {
@@ -33,13 +33,13 @@ impl LogLane {
     }
 
     fn next_record(&self, change: impl FnOnce(&LogState, &mut State)) -> StateRecord {
-        let checkpoint = self.record.checkpoint;
-        let lists_from = checkpoint.map_or(Offset::ZERO, |checkpoint| checkpoint.continues.end);
+        let resume_point = self.record.resume_point;
+        let lists_from = resume_point.map_or(Offset::ZERO, |point| point.continues.end);
         let mut state = self.state_from(lists_from, change);
 
         state.record_number += 1;
-        state.continues = checkpoint.map(|checkpoint| checkpoint.continues);
-        state.last = checkpoint.and_then(|checkpoint| checkpoint.last);
+        state.continues = resume_point.map(|point| point.continues);
+        state.last = resume_point.and_then(|point| point.last);
         // Open only needs to know that the active segment exists.
         state.segments.drain(..state.segments.len().saturating_sub(1));
 

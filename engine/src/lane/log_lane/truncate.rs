@@ -30,7 +30,7 @@ use crate::values::outcome::log_error::LogError;
 use crate::values::outcome::read::Wanted;
 use crate::values::target::target;
 use kraftlog_codecs::names;
-use kraftlog_io::{IoError, OpenHow};
+use kraftlog_io::{IoError, Op, OpenHow};
 use std::sync::Arc;
 
 impl LogLane {
@@ -131,6 +131,14 @@ impl LogLane {
             LogError::Io(cause) => LogError::NotTruncated(cause),
             damaged => LogError::Damaged(Box::new(damaged)),
         })?;
+        if self.shared.config.kind.is_store() && to.offset < wanted {
+            let text = format!(
+                "entries {} and {wanted} are in one batch of an earlier release; truncate before the first one",
+                to.offset
+            );
+            let cause = IoError::new(Op::Write, &self.shared.part_dir, std::io::Error::other(text));
+            return Err(LogError::NotTruncated(cause));
+        }
         span.record("end", to.offset.0);
         let spare = self.active.spare_handles(&*self.disk).await.map_err(LogError::NotTruncated)?;
         let prepared =
@@ -162,12 +170,11 @@ impl LogLane {
             return self.replace_or_free(STATE_FILE, self.state_text(change).as_bytes()).await;
         }
 
-        if let Some(checkpoint) =
-            self.record.checkpoint.as_mut().filter(|checkpoint| checkpoint.continues.end > to.offset)
+        if let Some(point) = self.record.resume_point.as_mut().filter(|point| point.continues.end > to.offset)
         {
-            (checkpoint.continues.end, checkpoint.last) = (to.offset, to.last);
+            (point.continues.end, point.last) = (to.offset, to.last);
         }
-        self.update_record(change).await
+        self.update_state_record(change).await
     }
 
     /// Removes the end of the log in memory, while no append is queued. A reader that includes queued appends sees

@@ -92,7 +92,7 @@ impl Failure {
         &self.error
     }
 
-    /// The error, if appends were lost, and a call that knows these failures has not heard of it. The caller must get it.
+    /// Returns the error of lost appends that no caller had received when `known` was taken, and marks it as reported.
     pub(crate) fn take_if_lost(&self, known: KnownFailures) -> Option<Arc<AppendError>> {
         // Whoever truncates the log knows what becomes of the queued appends.
         if self.number <= known.0 || matches!(*self.error, AppendError::Truncated) {

@@ -95,12 +95,14 @@ pub(crate) enum PurgeTo {
     Offset(Offset),
     /// After an entry, which its log may lack.
     Entry(SnapshotId),
+    /// At the index of its first append, but only if it is still new.
+    FirstIndex(Offset),
 }
 
 impl PurgeTo {
     pub(crate) fn start(self) -> Offset {
         match self {
-            PurgeTo::Offset(offset) => offset,
+            PurgeTo::Offset(offset) | PurgeTo::FirstIndex(offset) => offset,
             PurgeTo::Entry(id) => id.end_offset,
         }
     }

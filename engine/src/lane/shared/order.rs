@@ -77,6 +77,12 @@ impl Order {
         data_end_before
     }
 
+    /// True if a Raft store may begin at any index. One that is empty because its first append failed is not new:
+    /// a later index would leave a gap.
+    pub(crate) fn is_new(&self) -> bool {
+        self.next == Offset::ZERO && self.failure.is_none()
+    }
+
     /// No append is queued any more, and the log ends at `end`.
     pub(crate) fn continue_at(&mut self, end: Offset, last_epoch: Epoch) {
         (self.next, self.data_end, self.last_epoch) = (end, end, last_epoch);
@@ -97,7 +103,7 @@ impl Order {
         self.failure.as_ref().map_or(Ok(()), |failure| failure.refuse_if_unknown(epoch, known))
     }
 
-    /// The cause, if an append was lost, and a call that knows these failures has not heard of it. The caller must get it.
+    /// See [`Failure::take_if_lost`].
     pub(crate) fn take_lost_append(&self, known: KnownFailures) -> Option<Arc<AppendError>> {
         self.failure.as_ref()?.take_if_lost(known)
     }

@@ -214,7 +214,7 @@ impl Snapshots {
 
     /// In a store: a verified file has got this name, and all other snapshots are gone. To be called under the lock of
     /// the log's state, so that a reader of an earlier file with this name cannot blame the new one.
-    pub(crate) fn note_only(&self, id: SnapshotId) {
+    pub(crate) fn keep_only(&self, id: SnapshotId) {
         let mut losses = self.losses.lock();
         *losses = BTreeMap::from([(id, losses.get(&id).map_or(1, |count| count + 1))]);
         *self.verified.lock() = BTreeSet::from([id]);

@@ -120,7 +120,7 @@ impl Shared {
         self.ending.get().map_or(Ok(()), |closed| Err(closed.clone()))
     }
 
-    /// Fails if an append was lost, and a call that knows these failures has not heard of it.
+    /// Fails if an append was lost, and no caller had received its error when `known` was taken.
     pub(crate) fn check_no_lost_append(&self, known: KnownFailures) -> Result<(), LogError> {
         let lost = self.log_queue.with(|order, _| order.take_lost_append(known));
         lost.map_or(Ok(()), |cause| Err(LogError::AppendLost(cause)))
@@ -194,17 +194,17 @@ pub(crate) struct RecordWriter {
     /// The number of the newest durable record.
     pub(crate) number: u64,
     /// `None` unless this lane has written `kraftlog.state` for the current log.
-    pub(crate) checkpoint: Option<Checkpoint>,
+    pub(crate) resume_point: Option<ResumePoint>,
     /// The last write has failed, but its record may reach the disk.
     pub(crate) is_uncertain: bool,
     /// A crash can bring back entries of the active index that a truncation has removed. That is harmless until the
-    /// next `kraftlog.state`, because open trusts only the entries before the checkpoint.
+    /// next `kraftlog.state`, because open trusts only the entries before the resume point.
     pub(crate) is_index_unsynced: bool,
 }
 
 /// The end of the part of the log that `kraftlog.state` still describes.
 #[derive(Clone, Copy)]
-pub(crate) struct Checkpoint {
+pub(crate) struct ResumePoint {
     pub(crate) continues: Continues,
     pub(crate) last: Option<LastBatch>,
 }

@@ -1,4 +1,5 @@
 //! When the log lane replaces `kraftlog.state`: before a group that the file does not announce, and soon after appends.
+//! A store announces a group in its state record instead.
 //!
 //! Open judges the bytes after the recorded durable end by what the file announces: the size of the largest group, whether records
 //! fill sectors with zeros, the epochs of the next batches, and their segment. All older bytes must be intact. So the file follows

@@ -201,7 +201,7 @@ impl SnapshotReceiver {
     /// On return, the snapshot is durable under its name. If it has replaced the log, the log is empty and starts at the end
     /// of the snapshot; epochs, voters, kraft.version, and the high watermark come from the snapshot; older snapshots are
     /// removed. Readers and watches see this as one step. From the call on, no append is accepted until the answer, and
-    /// appends that wait fail with [`AppendError::Truncated`](crate::bare_log::AppendError::Truncated), or are written first if they have your own records.
+    /// appends that wait fail with [`AppendError::Truncated`](crate::bare_log::AppendError::Truncated).
     ///
     /// # Errors
     /// [`SnapshotError::ReceivedDamaged`] says where the file is damaged, or `Damaged` without a leader. Unless `kind()` is `Fenced`, this snapshot does not

@@ -103,7 +103,7 @@ impl Reading {
         if let Some(proof) = proof.as_ref().filter(|_| config.role == Role::Voter) {
             return Err(lost_records(proof, part_dir, &scan_result.segments, scan_result.gathered.end));
         }
-        if found.segments.is_empty() && !found.is_restarting {
+        if found.segments.is_empty() && !found.is_resetting {
             check_not_vanished(disk, &parent(part_dir), config).await?;
         }
 

@@ -6,12 +6,13 @@ use crate::log_state::state::State;
 use crate::recover::decide::log_scan::{ExplainedGaps, LogScan, TruncateAt};
 use crate::recover::decide::lost_end::Sign;
 use crate::recover::decide::snapshot_plan::SnapshotPlan;
-use crate::recover::decide::store_start::migrate;
+use crate::recover::decide::store_start::{EMPTY_SNAPSHOT_BYTES, migrate};
 use crate::recover::read::found_dir::{FoundDir, FoundSegment};
 use crate::recover::read::known_segment::KnownSegment;
 use crate::recover::read::log_extent::LogExtent;
+use crate::recover::read::purged_prefix::after_purged_prefix;
 use crate::recover::read::scan::{Gathered, NewerRecord};
-use crate::recover::read::scan_start::{ScanStart, from_scratch, resume};
+use crate::recover::read::scan_start::{ScanStart, resume};
 use crate::values::config::{LogConfig, Role};
 use crate::values::ids::{Offset, SnapshotId};
 use crate::values::outcome::open_error::{Evidence, OpenError};
@@ -61,13 +62,19 @@ pub(crate) fn scan_result<'a>(
     found: &'a FoundDir,
 ) -> BoxFuture<'a, Result<ScanResult, OpenError>> {
     Box::pin(async move {
+        let is_migration = config.kind.is_store() && found.store_state().is_none();
         let mut inspected = inspect_all(disk, part_dir, &found.catalog).await?;
         if config.is_salvage() {
             verify_all(disk, part_dir, &mut inspected).await?;
+        } else if is_migration {
+            verify_newest(disk, part_dir, &mut inspected).await?;
         }
         let resumed = resume_if_possible(disk, part_dir, config, found, &inspected).await?;
         let is_resumed = resumed.is_some();
-        let begin = resumed.unwrap_or_else(|| from_scratch(found.first_base()));
+        let begin = match resumed {
+            Some(resumed) => resumed,
+            None => after_purged_prefix(disk, part_dir, found).await?,
+        };
         let begun_at = (begin.segment, begin.start.position);
 
         let mut scan = LogScan {
@@ -89,7 +96,7 @@ pub(crate) fn scan_result<'a>(
 
         let extent = scan.gathered.extent(scan.segments.first().map(|first| first.base));
         let mut plan = found.choose_start(extent, &inspected, config.role)?;
-        if config.kind.is_store() && found.store_state().is_none() {
+        if is_migration {
             migrate(&mut plan, config.kind, &inspected);
         }
         let lacks_start = plan.start > extent.end || plan.start < extent.first_base;
@@ -124,6 +131,21 @@ pub(crate) fn scan_result<'a>(
     })
 }
 
+/// The migration of a store deletes the older snapshots, so it first checks the one that takes their place.
+async fn verify_newest(disk: &dyn Disk, part_dir: &Path, inspected: &mut [Inspected]) -> Result<(), IoError> {
+    let mut with_records =
+        Vec::from_iter(inspected.iter_mut().filter(|found| found.len > EMPTY_SNAPSHOT_BYTES));
+    with_records.sort_by_key(|found| found.id.end_offset);
+
+    for snapshot in with_records.into_iter().skip(1).rev() {
+        verify_all(disk, part_dir, std::slice::from_mut(snapshot)).await?;
+        if snapshot.content.is_ok() {
+            break;
+        }
+    }
+    Ok(())
+}
+
 /// The start of a scan at the last durable batch, if the state file allows that.
 async fn resume_if_possible(
     disk: &dyn Disk,
@@ -132,11 +154,12 @@ async fn resume_if_possible(
     found: &FoundDir,
     inspected: &[Inspected],
 ) -> Result<Option<ScanStart>, IoError> {
-    // The state file knows nothing of the records before its log start.
-    let has_own_start = found.store_state().is_some();
-    let state = found
-        .resumable_state()
-        .filter(|state| has_own_start || !starts_before(state, &found.segments, inspected));
+    let state = found.resumable_state().filter(|state| match found.store_state() {
+        // A scan from there would begin among purged records.
+        Some(newest) => state.durable_end >= newest.start,
+        // The state file knows nothing of the records before its log start.
+        None => !starts_before(state, &found.segments, inspected),
+    });
     let Some(state) = state else { return Ok(None) };
 
     let snapshot_end = latest_snapshot_end(state, &found.segments, inspected);

@@ -19,7 +19,7 @@ use kraftlog_codecs::epochs::EpochEntry;
 /// The length of a snapshot without records and voters: its header batch and its footer batch.
 pub const EMPTY_SNAPSHOT_BYTES: u64 = 83 + 75;
 
-/// With the role of an observer, it salvages: the log starts after whatever is lost.
+/// Plans the log start of a store. A salvage, which has the role of an observer, skips lost data instead of failing.
 pub(super) fn plan_of_store(
     state: &State,
     log: LogExtent,
@@ -38,7 +38,8 @@ pub(super) fn plan_of_store(
         SnapshotPlan { start, latest: None, truncate_fully_to: None, set_aside: Vec::new(), stale };
     let Some(id) = state.snapshot else { return Ok(plan) };
 
-    let is_needed = is_purged(log_start, state.start_epoch) && !is_salvage;
+    // The first segment also shows the purge of a single entry with index 0 and term 0.
+    let is_needed = (is_purged(log_start, state.start_epoch) || log.first_base < log_start) && !is_salvage;
     match inspected.iter().find(|found| found.id == id).map(|found| found.content.clone()) {
         Some(Ok(_)) => plan.latest = Some(id),
         Some(Err(fault)) if is_needed => {
@@ -66,7 +67,7 @@ pub(crate) fn is_purged(start: Offset, epoch_before: Epoch) -> bool {
     start > Offset(1) || epoch_before > Epoch::ZERO
 }
 
-/// Changes the plan for a store of an earlier release.
+/// Adapts the plan for a store of an earlier release, whose empty snapshots only marked the log start.
 pub(super) fn migrate(plan: &mut SnapshotPlan, kind: LogKind, inspected: &[Inspected]) {
     let is_in_use = |found: &&Inspected| found.content.is_ok() && !plan.stale.contains(&found.id);
     let in_use = Vec::from_iter(inspected.iter().filter(is_in_use));

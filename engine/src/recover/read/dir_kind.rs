@@ -6,7 +6,7 @@
 //! | sign | kind |
 //! | --- | --- |
 //! | a vote, a bootstrap checkpoint, a file that only Kafka writes, or a control batch | KRaft log |
-//! | the hard state of 0.2.0 | Raft store |
+//! | the hard state of 0.2.0 | Raft store; or a WAL, if a batch has several records |
 //! | a spare file | a store |
 //! | `kraftlog.state` says that the records were checked as Kafka's | KRaft log |
 //! | `meta.properties` | KRaft log; or a Raft store, if the application has just written that identity |
@@ -115,9 +115,11 @@ async fn infer(
     }
     let state = found.state.as_ref();
     if found.has_file(STATE_RECORD_FILE) || state.is_some_and(|state| state.record_number > 0) {
-        // A damaged file does not show its version, and a WAL has this file since version 2.
+        // A damaged file does not show its version, and a WAL has this file only in format version 2.
         let is_of_0_2_0 = found.record.is_some() || found.partition_metadata_exists;
-        let fits = if is_of_0_2_0 { &[LogKind::RaftStore][..] } else { &[LogKind::Wal, LogKind::RaftStore] };
+        let is_raft_store = is_of_0_2_0 && !has_several_records(&batches);
+        let fits =
+            if is_raft_store { &[LogKind::RaftStore][..] } else { &[LogKind::Wal, LogKind::RaftStore] };
         return Ok(DirKind::inferred(fits, part_dir.join(STATE_RECORD_FILE)));
     }
 
@@ -166,13 +168,18 @@ fn stores_that_fit(found: &FoundDir, batches: &[BatchHeader], has_identity: bool
 
     if has_identity {
         vec![LogKind::RaftStore]
-    } else if batches.iter().any(|header| header.records_count > 1) {
+    } else if has_several_records(batches) {
         vec![LogKind::Wal]
     } else if has_uncommitted || began_above_zero {
         vec![LogKind::RaftStore]
     } else {
         vec![LogKind::Wal, LogKind::RaftStore]
     }
+}
+
+/// A Raft store has one entry in each batch.
+fn has_several_records(batches: &[BatchHeader]) -> bool {
+    batches.iter().any(|header| header.records_count > 1)
 }
 
 /// The first segment, and the valid batches at its beginning.

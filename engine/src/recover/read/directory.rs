@@ -27,13 +27,14 @@ pub(crate) async fn read_dir(
     kind.check(&dir, config.kind)?;
 
     if config.kind.is_store() {
-        refusals.extend(check_has_record(part_dir, &found, kind.is_stored).err());
+        refusals.extend(check_has_state_record(part_dir, &found, kind.is_stored).err());
     }
     let is_record_lost = |refusal: &OpenError| matches!(refusal, OpenError::StateRecordLost { .. });
     if config.is_salvage() && refusals.iter().any(is_record_lost) {
         refusals.retain(|refusal| !is_record_lost(refusal));
-        let snapshot = found.catalog.latest();
-        found.state.get_or_insert(State { kind: Some(config.kind), snapshot, ..State::blank() });
+        // `kraftlog.state` may be older than the newest snapshot.
+        let state = found.state.get_or_insert(State { kind: Some(config.kind), ..State::blank() });
+        state.snapshot = found.catalog.latest().or(state.snapshot);
     }
     if let Some(refusal) = refusals.into_iter().next() {
         return Err(refusal);
@@ -67,7 +68,7 @@ pub(crate) async fn read_all_entries(
 /// Refuses a store that has lost its state record together with `kraftlog.state`, which would name it.
 ///
 /// Only the stores of 0.2.0 and earlier releases have no record, and they have `partition.metadata` instead.
-pub(crate) fn check_has_record(
+pub(crate) fn check_has_state_record(
     part_dir: &Path,
     found: &FoundDir,
     is_kind_stored: bool,

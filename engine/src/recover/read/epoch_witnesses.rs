@@ -28,7 +28,7 @@ pub(super) fn other_epoch(
     }
 
     if let Some(state) = found.store_state() {
-        // A store announces each term in its state record, and has no leader change that could excuse one.
+        // A store records each new term before it writes an entry of it, so any other increase is corruption.
         return before.filter(|before| {
             *before < epoch && state.next_epochs.is_some() && !is_live && found.record.is_some()
         });

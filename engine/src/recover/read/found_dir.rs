@@ -65,13 +65,14 @@ pub(crate) struct FoundDir {
     pub(crate) kind: Option<LogKind>,
     /// The content of `kraftlog.state`. In a store, it is combined with the state record.
     pub(crate) state: Option<State>,
-    /// The state record is newer than `kraftlog.state`. A scan can then resume only at the `checkpoint`.
+    /// The state record is newer than `kraftlog.state`. A scan can then resume only at the `resume_point`.
     pub(crate) is_state_file_outdated: bool,
-    pub(crate) checkpoint: Option<State>,
+    pub(crate) resume_point: Option<State>,
     /// A store was discarding its whole log, so it has no segment.
-    pub(crate) is_restarting: bool,
+    pub(crate) is_resetting: bool,
     pub(crate) state_fault: Option<StateFault>,
     pub(crate) quorum: Option<QuorumState>,
+    /// The file with the state record of a store, or with the hard state of 0.2.0.
     pub(crate) record: Option<DecodedFile>,
     pub(crate) epochs: Result<Vec<EpochEntry>, EpochsError>,
     pub(crate) epochs_exist: bool,
@@ -109,24 +110,23 @@ impl FoundDir {
 
     pub(super) fn set_kind(&mut self, kind: LogKind) {
         self.kind = Some(kind);
-        // Some signs are only the absence of files. The others have shown a KRaft log, unless the kind is stored.
+        // A store lacks Kafka's files by design, so their absence does not mean that Kafka wrote here.
         self.kafka_sign
             .take_if(|sign| kind.is_store() && (self.record.is_some() || *sign == KafkaSign::NewLog));
     }
 
     /// The base offset of the first segment, also if that must still be created.
     pub(crate) fn first_base(&self) -> Offset {
-        let recorded = self.state.as_ref().filter(|state| state.kind.is_some_and(LogKind::is_store));
         self.segments
             .first()
             .map(|first| first.base)
-            .or(recorded.map(|state| state.start))
+            .or(self.store_state().map(|state| state.start))
             .unwrap_or(Offset::ZERO)
     }
 
     /// The state from whose last batch a scan can resume.
     pub(crate) fn resumable_state(&self) -> Option<&State> {
-        if self.is_state_file_outdated { self.checkpoint.as_ref() } else { self.current_state() }
+        if self.is_state_file_outdated { self.resume_point.as_ref() } else { self.current_state() }
     }
 
     /// A directory without files.
@@ -138,8 +138,8 @@ impl FoundDir {
             kind: None,
             state: None,
             is_state_file_outdated: false,
-            checkpoint: None,
-            is_restarting: false,
+            resume_point: None,
+            is_resetting: false,
             state_fault: None,
             quorum: None,
             record: None,

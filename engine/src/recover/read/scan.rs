@@ -193,7 +193,8 @@ pub(crate) async fn scan(
         batches.advance(&header);
         scanned.valid = batches.position;
     }
-    scanned.index_differs = index_file.differs || !index_file.entries.is_empty();
+    let is_unchecked = |entry: &OffsetEntry| i64::from(entry.position) >= start.position.cast_signed();
+    scanned.index_differs = index_file.differs || index_file.entries.iter().any(is_unchecked);
     Ok(scanned)
 }
 

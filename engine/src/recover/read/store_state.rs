@@ -9,7 +9,7 @@ use crate::files::spare::SPARE_FILE;
 use crate::log_state::epochs::EpochCache;
 use crate::log_state::state::{Continues, State};
 use crate::log_state::state_record::DecodedFile;
-use crate::recover::read::found_dir::FoundDir;
+use crate::recover::read::found_dir::{FoundDir, FoundSegment};
 use crate::values::ids::Offset;
 use crate::values::kind::LogKind;
 use kraftlog_codecs::names::{self, Name};
@@ -32,7 +32,7 @@ impl FoundDir {
             let continued = self.state.take().zip(record.continues);
             if let Some((file, continues)) = continued.filter(|(file, continues)| continues.builds_on(file)) {
                 add_older_epochs(&mut state, &file);
-                self.checkpoint = checkpoint(file, record, continues);
+                self.resume_point = resume_point(file, record, continues);
             }
             self.state = Some(state);
             self.is_state_file_outdated = true;
@@ -51,25 +51,37 @@ impl FoundDir {
     }
 
     /// A purge deletes files after it has returned, in any order and without an fsync. Those that are left
-    /// count as temporary. While a store restarts its log at a later index, that applies to all segments.
+    /// count as temporary. While a Raft store discards its log, that applies to all segments.
     fn drop_purged_segments(&mut self) {
         let Some(state) = &mut self.state else { return };
-        self.is_restarting = state.intent.take().is_some();
+        self.is_resetting = state.intent.take().is_some();
 
-        let purged = if self.is_restarting {
+        let purged = if self.is_resetting {
             self.temporary.extend(self.indexes.drain(..).map(|(_, name)| name));
             self.segments.len()
         } else {
-            self.segments.partition_point(|segment| segment.base <= state.start).saturating_sub(1)
+            segment_with_start(&self.segments, state)
         };
         self.temporary
             .extend(self.segments.drain(..purged).map(|segment| names::segment_name(segment.base.0)));
 
         let first = self.segments.first().map_or(Offset::ZERO, |segment| segment.base);
-        if let Some(checkpoint) = &mut self.checkpoint {
-            checkpoint.segments.retain(|segment| segment.base >= first);
+        if let Some(resume_point) = &mut self.resume_point {
+            resume_point.segments.retain(|segment| segment.base >= first);
         }
     }
+}
+
+/// The index of the segment that contains the log start.
+///
+/// A failed roll can leave an empty file, while the log continues in the segment before it. So an empty segment
+/// counts only if it is the last one, and was already active when `state` was written.
+fn segment_with_start(segments: &[FoundSegment], state: &State) -> usize {
+    let last = segments.last().map(|segment| segment.base);
+    let active = last.filter(|last| state.segments.last().is_none_or(|recorded| recorded.base >= *last));
+
+    let is_in_use = |segment: &FoundSegment| segment.len > 0 || Some(segment.base) == active;
+    segments.iter().rposition(|segment| segment.base <= state.start && is_in_use(segment)).unwrap_or(0)
 }
 
 fn add_older_epochs(record: &mut State, file: &State) {
@@ -86,7 +98,7 @@ fn add_older_epochs(record: &mut State, file: &State) {
 }
 
 /// What `kraftlog.state` would say if the log had ended at the last batch that is unchanged since its write.
-fn checkpoint(mut file: State, record: &State, continues: Continues) -> Option<State> {
+fn resume_point(mut file: State, record: &State, continues: Continues) -> Option<State> {
     let last = file.last.and(record.last)?;
 
     file.segments.retain(|segment| segment.base <= last.segment);

@@ -189,7 +189,7 @@ pub enum AppendError {
     /// An earlier append has failed, with all that were queued after it. The records of this one may need theirs, so it is not in the
     /// log either. Calls that begin after this error are accepted again: append the missing records first, or resign.
     #[error(
-        "an earlier append failed, and this one may need its records; append the failed records and these again, or resign if you lead a quorum"
+        "an earlier append failed, and this one may need its records; append the failed records and these again"
     )]
     EarlierFailed(#[source] Arc<AppendError>),
     /// The log is being truncated, or replaced by a snapshot. Its end changes, so read it again before the next append.

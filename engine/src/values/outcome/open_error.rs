@@ -212,7 +212,7 @@ pub enum OpenError {
     },
     /// The last durable batch was replaced by another one.
     #[error(
-        "the batch at offset {offset} is not the one that was written: `kraftlog.state` has leader epoch {epoch} and CRC {crc:08x} for it; restore the segment from a copy or from another voter"
+        "the batch at offset {offset} is not the one that was written: `kraftlog.state` has leader epoch {epoch} and CRC {crc:08x} for it; nothing was changed; restore the segment from a copy or from another voter"
     )]
     OtherBatch {
         /// Its base offset.
@@ -390,8 +390,8 @@ pub enum OpenError {
     },
     /// A [`Wal`](crate::Wal) or a [`RaftStore`](crate::RaftStore) has lost acknowledged data.
     #[error(
-        "the {kind} in {} is damaged; nothing was changed; {}. If the cause advises `kraftlog repair`, ignore that: it is for a KRaft log",
-        path.display(), if *kind == LogKind::Wal { DAMAGED_WAL } else { DAMAGED_RAFT_STORE }
+        "the {kind} in {} is damaged: {}; nothing was changed; {}",
+        path.display(), without_advice(cause), if *kind == LogKind::Wal { DAMAGED_WAL } else { DAMAGED_RAFT_STORE }
     )]
     #[non_exhaustive]
     DamagedStore {
@@ -399,8 +399,7 @@ pub enum OpenError {
         path: PathBuf,
         /// The kind of the store.
         kind: LogKind,
-        /// The damage.
-        #[source]
+        /// The damage. The advice in its own message is for a KRaft log.
         cause: Box<OpenError>,
     },
     /// The log of an only voter, or of a store, is gone with all its files.
@@ -432,6 +431,14 @@ pub const DAMAGED_WAL: &str = "keep a copy of the directory, and put a backup in
 /// What to do about a damaged Raft store.
 pub const DAMAGED_RAFT_STORE: &str = "a node that forgets votes or entries endangers its cluster, so keep the directory, remove the node from the cluster, \
     and add one with a new directory";
+
+/// The damage that `error` reports, with its causes.
+fn without_advice(error: &OpenError) -> String {
+    let message = error.to_string();
+    let damage = message.rsplit_once("; nothing was changed").map_or(&*message, |(damage, _advice)| damage);
+    let causes = std::iter::successors(std::error::Error::source(error), |cause| cause.source());
+    causes.fold(damage.to_owned(), |text, cause| format!("{text}: {cause}"))
+}
 
 fn either<T: ToString>(kinds: &[LogKind], name: impl Fn(LogKind) -> T, separator: &str) -> String {
     Vec::from_iter(kinds.iter().map(|kind| name(*kind).to_string())).join(separator)

@@ -17,14 +17,10 @@ pub(crate) const HARD_STATE_BYTES_MAX: usize = 1 << 20;
 #[allow(missing_docs, reason = "the messages describe the plain fields")]
 pub enum StoreError {
     /// The position is below the start of the log.
-    #[error(
-        "position {position} was purged; the log starts at {start}, so continue there or from a snapshot"
-    )]
+    #[error("the log starts at {start}, and {position} was purged; continue there or from a snapshot")]
     Purged { position: u64, start: u64 },
     /// The position is above the end of the log, including queued appends.
-    #[error(
-        "position {position} is beyond the end of the log, which is {end}; check that this is the right directory"
-    )]
+    #[error("the log ends at {end}, and {position} is beyond that; check that this is the right directory")]
     BeyondEnd { position: u64, end: u64 },
     /// The first entry of an append does not directly follow the last one.
     #[error(
@@ -41,7 +37,9 @@ pub enum StoreError {
     #[error("term {term} is above {}, the highest term that the log format can store", i32::MAX)]
     TermTooLarge { term: u64 },
     /// The format stores a position in 63 bits.
-    #[error("the log format cannot store position {position} or the ones after it; the limit is 2^63 - 2")]
+    #[error(
+        "the log format cannot store the offset or index {position} or the ones after it; the limit is 2^63 - 2"
+    )]
     PositionTooLarge { position: u64 },
     /// One append must fit into one segment file.
     #[error(
@@ -58,8 +56,8 @@ pub enum StoreError {
         "the call would replace committed entries, because the commit index is {commit_index}; check that this directory belongs to this node and cluster"
     )]
     ReplacesCommitted { commit_index: u64 },
-    /// The file of the newest snapshot was damaged or removed while the log was open.
-    #[error("the snapshot {} is damaged or missing; write a new snapshot, which replaces it", path.display())]
+    /// The file of the newest snapshot is damaged, or was removed while the log was open.
+    #[error("the snapshot {} is damaged or missing; write a new one if you still have the state, or else run `kraftlog verify`, which says what helps", path.display())]
     SnapshotLost { path: PathBuf },
 }
 

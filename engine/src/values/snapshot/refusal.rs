@@ -4,7 +4,7 @@ use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::snapshot::fault::SnapshotFault;
 use kraftlog_codecs::names::METADATA_PARTITION_DIR as PART_DIR;
 
-const REPAIR: &str = "take what is missing from another copy of the log with `kraftlog repair --from COPY`; `kraftlog verify` shows how";
+const REPAIR: &str = "nothing was changed; take what is missing from another copy of the log with `kraftlog repair --from COPY`; `kraftlog verify` shows how";
 
 /// Why the log must not start. The directory must not be changed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -3,6 +3,7 @@
 use super::{append, content, id, with_entries};
 use crate::store::sim::{Sim, store_error};
 use crate::support::sim_node::begin_and_drop;
+use futures_util::future::join;
 use kraftlog::bare_log::LogKind;
 use kraftlog::io::Op;
 use kraftlog::io::sim::Errno;
@@ -160,4 +161,24 @@ fn after_a_kill_only_the_last_group_is_written_again() {
 
     let (_, report) = sim.restart_on(sim.disk().crash(1)).try_open(LogKind::RaftStore).unwrap();
     assert_eq!((report.end.0, report.rewritten_bytes), (50, 1024));
+}
+
+/// The second call also found a new store, and purged the indexes of the first one.
+#[test]
+fn only_the_first_of_two_appends_in_flight_sets_the_start_of_a_new_store() {
+    let (sim, store) = with_entries(&[]);
+    let (first, second) = sim.block_on(join(append(&store, 1, &[1, 1]), append(&store, 3, &[1])));
+
+    first.unwrap();
+    second.unwrap();
+    assert_eq!((sim.block_on(content(&store)), store.commit_index()), ((1, vec![1; 3]), Some(0)));
+}
+
+#[test]
+fn a_new_store_accepts_its_first_entries_while_a_snapshot_is_written() {
+    let (sim, store) = with_entries(&[]);
+    let _writer = sim.block_on(store.create_snapshot(id(20, 1), "members")).unwrap();
+
+    sim.block_on(append(&store, 1, &[1])).unwrap();
+    assert_eq!(store.indexes(), 1..2);
 }

@@ -114,3 +114,13 @@ fn a_purge_and_a_snapshot_raise_the_commit_index() {
     sim.block_on(write_snapshot(&store, id(3, 1), "state")).unwrap();
     assert_eq!((store.commit_index(), after_power_cut(&sim)), (Some(3), Some(3)));
 }
+
+#[test]
+fn a_close_stores_the_commit_index_even_if_no_file_can_be_created() {
+    let (sim, store) = with_entries(&[1, 1]);
+    store.set_commit_index(1);
+    sim.fail(Op::Create, "", Errno::MFILE);
+    sim.block_on(store.close()).unwrap();
+
+    assert_eq!(after_power_cut(&sim), Some(1));
+}

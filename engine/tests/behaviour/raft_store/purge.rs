@@ -81,9 +81,9 @@ fn a_purge_is_exact_below_the_snapshot_and_never_passes_it() {
 #[test]
 fn a_purge_does_not_pass_the_first_snapshot_while_it_is_written() {
     let (sim, store) = with_entries(&[1; 8]);
-    store.set_commit_index(7);
     sim.block_on(async {
         let writer = store.create_snapshot(id(3, 1), "members").await.unwrap();
+        assert_eq!(store.purge(id(1, 1)).await.unwrap(), 2);
         assert_eq!(store.purge(id(6, 1)).await.unwrap(), 4);
 
         writer.freeze().await.unwrap();
@@ -162,4 +162,41 @@ fn after_a_power_cut_in_a_purge_a_smaller_one_works() {
         start
     });
     assert_eq!(BTreeSet::from_iter(starts), [5, 8].into());
+}
+
+#[test]
+fn a_snapshot_that_ends_before_the_log_does_not_stop_a_purge() {
+    let (sim, store) = with_entries(&[1; 8]);
+    sim.block_on(async {
+        store.purge(id(4, 1)).await.unwrap();
+        write_snapshot(&store, id(1, 1), "late").await.unwrap();
+
+        assert_eq!(store.purge(id(6, 1)).await.unwrap(), 7);
+        assert_eq!(store.purge(id(20, 2)).await.unwrap(), 21);
+    });
+}
+
+/// No checksum covers the term of a batch. The next append was refused, because the term seemed to decrease.
+#[test]
+fn a_flipped_bit_in_the_term_of_a_purged_entry_does_not_matter() {
+    let (sim, store) = with_entries(&[4, 4]);
+    sim.block_on(store.purge(id(1, 4))).unwrap();
+    let sim = sim.power_cut();
+    // Each batch has 69 bytes, and its term ends at byte 15.
+    sim.edit(&sim.last_file(".log"), |bytes| bytes[69 + 15] ^= 16);
+
+    let store = sim.raft_store();
+    sim.block_on(append(&store, 2, &[4])).unwrap();
+    assert_eq!(sim.block_on(content(&store)), (2, vec![4]));
+}
+
+#[test]
+fn an_append_at_a_purged_index_says_so() {
+    let (sim, store) = with_entries(&[1; 4]);
+    sim.block_on(store.purge(id(2, 1))).unwrap();
+
+    assert_eq!(
+        store_error(sim.block_on(append(&store, 1, &[1]))),
+        StoreError::Purged { position: 1, start: 3 }
+    );
 }

@@ -3,6 +3,8 @@
 use super::{append, content, id, snapshot, with_entries, write_snapshot};
 use crate::store::sim::store_error;
 use crate::support::sim_node::disks_during;
+use kraftlog::ErrorKind;
+use kraftlog::bare_log::LogKind;
 use kraftlog::store::StoreError;
 use std::collections::BTreeSet;
 
@@ -145,4 +147,29 @@ fn a_lost_snapshot_is_no_error_in_a_store_that_began_at_index_1_and_never_purged
 
     let store = sim.raft_store();
     assert_eq!((sim.block_on(snapshot(&store)), store.indexes()), (None, 1..3));
+}
+
+#[test]
+fn a_lost_snapshot_is_an_error_after_the_purge_of_entry_0_in_term_0() {
+    let (sim, store) = with_entries(&[0, 1]);
+    sim.block_on(write_snapshot(&store, id(1, 1), "state")).unwrap();
+    sim.block_on(store.purge(id(0, 0))).unwrap();
+    let sim = sim.power_cut();
+    sim.remove(&sim.last_file(".checkpoint"));
+
+    assert_eq!(sim.refusal(LogKind::RaftStore).kind(), ErrorKind::Corrupt);
+}
+
+#[test]
+fn a_snapshot_that_ends_before_the_log_does_not_hide_the_loss_of_a_newer_one() {
+    let (sim, store) = with_entries(&[1; 3]);
+    sim.block_on(async {
+        let slow = store.create_snapshot(id(1, 1), "members").await.unwrap();
+        write_snapshot(&store, id(100, 2), "of the leader").await.unwrap();
+        sim.remove(&sim.last_file(".checkpoint"));
+        assert_eq!(store.open_snapshot().await.unwrap_err().kind(), ErrorKind::Corrupt);
+
+        slow.freeze().await.unwrap();
+        assert_eq!(store.open_snapshot().await.unwrap_err().kind(), ErrorKind::Corrupt);
+    });
 }

@@ -133,3 +133,44 @@ fn a_damaged_store_is_refused_with_the_advice_for_its_kind() {
         assert_eq!(error.kind(), ErrorKind::Corrupt);
     }
 }
+
+/// Open took the empty file for the first segment, and deleted the one with the records.
+#[test]
+fn an_empty_segment_that_a_failed_roll_left_at_the_log_start_costs_no_record() {
+    for (kind, later) in STORES.into_iter().flat_map(|kind| [(kind, 0), (kind, 3)]) {
+        let sim = Sim::new().with_small_segments();
+        let store = sim.open(kind);
+        sim.block_on(async {
+            store.append("purged").await.unwrap();
+            store.purge_before(1).await.unwrap();
+            for _ in 0..=later {
+                store.append("kept").await.unwrap();
+            }
+        });
+
+        let restarted = sim.power_cut();
+        restarted.disk().write(&part(&format!("{:020}.log", 1)), &[]).unwrap();
+        let store = restarted.open(kind);
+        assert_eq!(restarted.block_on(store.records()), vec!["kept"; 1 + later]);
+    }
+}
+
+#[test]
+fn a_zeroed_sector_among_purged_records_does_not_stop_a_full_scan() {
+    for kind in STORES {
+        let sim = Sim::new();
+        let store = sim.open(kind);
+        sim.block_on(async {
+            for _ in 0..200 {
+                store.append("x".repeat(100)).await.unwrap();
+            }
+            store.purge_before(150).await.unwrap();
+            store.close().await.unwrap();
+        });
+        sim.edit(&sim.last_file(".log"), |bytes| bytes[..512].fill(0));
+        sim.remove(&part("kraftlog.state"));
+
+        let store = sim.open(kind);
+        assert_eq!((store.range(), sim.block_on(store.records()).len()), (150..200, 50));
+    }
+}

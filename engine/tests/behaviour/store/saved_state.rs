@@ -146,3 +146,16 @@ fn open_refuses_a_store_that_has_lost_both_its_state_record_and_its_state_file()
         }
     }
 }
+
+#[test]
+fn a_state_record_that_is_removed_under_an_open_store_is_written_again() {
+    for kind in STORES {
+        let sim = Sim::new();
+        let store = sim.open(kind);
+        sim.block_on(store.save_state("vote")).unwrap();
+        sim.remove(&sim.last_file("kraftlog.own-state"));
+        sim.block_on(store.close()).unwrap();
+
+        assert_eq!(sim.open(kind).state().unwrap(), "vote");
+    }
+}

@@ -17,6 +17,11 @@ struct Content {
 /// What the WAL contains before the damage. Each segment has two records.
 const WHOLE: Content = Content { offsets: 3..12, snapshot_end: Some(5), has_state: true };
 
+/// The state was saved after the lost records, so it could make a consumer skip the ones that reuse their offsets.
+fn shortened_to(offsets: Range<u64>) -> Content {
+    Content { offsets, has_state: false, ..WHOLE }
+}
+
 fn segment(base: u64) -> PathBuf {
     part(&format!("{base:020}.log"))
 }
@@ -99,33 +104,33 @@ fn a_sound_wal_loses_nothing() {
 
 #[test]
 fn a_damaged_last_record_is_given_up() {
-    assert_eq!(left_after(|sim| flip_last_bit(sim, 10)), Content { offsets: 3..11, ..WHOLE });
+    assert_eq!(left_after(|sim| flip_last_bit(sim, 10)), shortened_to(3..11));
 }
 
 #[test]
 fn a_damaged_record_in_an_older_segment_is_given_up_with_all_later_ones() {
-    assert_eq!(left_after(|sim| flip_last_bit(sim, 6)), Content { offsets: 3..7, ..WHOLE });
+    assert_eq!(left_after(|sim| flip_last_bit(sim, 6)), shortened_to(3..7));
 }
 
 #[test]
 fn after_a_damaged_record_below_the_snapshot_the_log_continues_at_the_snapshot() {
-    assert_eq!(left_after(|sim| flip_last_bit(sim, 2)), Content { offsets: 5..5, ..WHOLE });
+    assert_eq!(left_after(|sim| flip_last_bit(sim, 2)), shortened_to(5..5));
 }
 
 #[test]
 fn the_end_of_a_shortened_segment_is_given_up() {
     let left = left_after(|sim| sim.edit(&segment(10), |bytes| bytes.truncate(100)));
-    assert_eq!(left, Content { offsets: 3..11, ..WHOLE });
+    assert_eq!(left, shortened_to(3..11));
 }
 
 #[test]
 fn a_missing_last_segment_is_given_up() {
-    assert_eq!(left_after(|sim| sim.remove(&segment(10))), Content { offsets: 3..10, ..WHOLE });
+    assert_eq!(left_after(|sim| sim.remove(&segment(10))), shortened_to(3..10));
 }
 
 #[test]
 fn a_missing_segment_is_given_up_with_all_later_ones() {
-    assert_eq!(left_after(|sim| sim.remove(&segment(6))), Content { offsets: 3..6, ..WHOLE });
+    assert_eq!(left_after(|sim| sim.remove(&segment(6))), shortened_to(3..6));
 }
 
 #[test]
@@ -136,13 +141,13 @@ fn a_missing_first_segment_costs_only_its_records() {
 #[test]
 fn after_the_loss_of_the_records_around_the_snapshot_a_state_can_still_be_loaded() {
     let left = left_after(|sim| [2, 4].map(segment).iter().for_each(|path| sim.remove(path)));
-    assert_eq!(left, Content { offsets: 5..5, ..WHOLE });
+    assert_eq!(left, shortened_to(5..5));
 }
 
 #[test]
 fn without_any_segment_the_log_continues_at_the_snapshot() {
     let left = left_after(|sim| sim.files(".log").iter().for_each(|path| sim.remove(path)));
-    assert_eq!(left, Content { offsets: 5..5, ..WHOLE });
+    assert_eq!(left, shortened_to(5..5));
 }
 
 #[test]
@@ -185,4 +190,36 @@ fn without_both_state_files_the_snapshot_and_all_records_after_it_stay() {
     let left = left_after(|sim| sim.files("state").iter().for_each(|path| sim.remove(path)));
     assert!(left.offsets.start <= 5, "{left:?}");
     assert_eq!((left.offsets.end, left.snapshot_end, left.has_state), (12, Some(5), false));
+}
+
+#[test]
+fn a_snapshot_stays_that_only_the_lost_state_record_has_named() {
+    let sim = closed_wal();
+    let wal = sim.wal();
+    sim.block_on(write_snapshot(&wal, 8, "01234567")).unwrap();
+    let sim = sim.power_cut();
+    sim.remove(&part("kraftlog.own-state"));
+
+    assert_eq!(salvage(sim), Content { snapshot_end: Some(8), has_state: false, ..WHOLE });
+}
+
+/// A salvage gave up all records after the damaged one, although that was purged.
+#[test]
+fn a_damaged_record_that_is_purged_costs_nothing() {
+    let sim = closed_wal();
+    sim.edit(&segment(2), |bytes| bytes[65] ^= 1);
+
+    open_and_read(&sim).unwrap();
+    assert_eq!(salvage(sim), WHOLE);
+}
+
+#[test]
+fn a_state_that_is_older_than_the_lost_records_stays() {
+    let sim = closed_wal();
+    let wal = sim.wal();
+    sim.block_on(append_numbers(&wal, 2));
+    sim.block_on(wal.close()).unwrap();
+    flip_last_bit(&sim, 12);
+
+    assert_eq!(salvage(sim), Content { offsets: 3..13, ..WHOLE });
 }

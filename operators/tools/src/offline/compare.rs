@@ -62,6 +62,12 @@ pub(crate) fn all<'a>(
         for second in 0..nodes.len() {
             let finding = nodes[..second].iter().find_map(|first| identities(first, &nodes[second]));
             nodes[second].add_all(finding);
+            if nodes[second].store.is_some() && nodes[..second].iter().any(|first| first.store.is_some()) {
+                let found = "the records of a WAL or a Raft store are not compared with other directories";
+                let note =
+                    Finding::new(Kind::NotChecked, &nodes[second].part_dir, "logs of KRaft nodes", found);
+                nodes[second].add(note);
+            }
             for first in 0..second {
                 let (one, other) = (&nodes[first], &nodes[second]);
                 // Each Raft store writes its own batches, so equal entries have different bytes.

@@ -10,6 +10,8 @@ use std::path::PathBuf;
 pub(crate) struct LogMap {
     /// The segments that were read, each with the end of its data.
     pub(crate) segments: Vec<(FoundSegment, u64)>,
+    /// Where the read began in the first segment.
+    pub(super) first_position: u64,
     /// In the order of the log. They do not touch each other.
     pub(crate) gaps: Vec<Gap>,
     /// An end that is torn, or below what other files name. A crash explains it, but a copy may have the records.
@@ -70,11 +72,11 @@ impl LogMap {
 
     /// In the order of the log.
     pub(crate) fn runs(&self) -> Vec<Run> {
-        let mut runs = Vec::new();
+        let (mut runs, mut first_position) = (Vec::new(), self.first_position);
         for (segment, data_end) in &self.segments {
             let gaps = &self.gaps[self.gaps.partition_point(|gap| gap.segment < segment.base)..];
             let gaps = gaps.iter().take_while(|gap| gap.segment == segment.base).map(|gap| gap.bytes.clone());
-            let mut start = 0;
+            let mut start = std::mem::take(&mut first_position);
             for left_out in gaps.chain(std::iter::once(*data_end..*data_end)) {
                 if start < left_out.start {
                     runs.push(Run {

@@ -240,7 +240,8 @@ impl Change<'_> {
             return Err("BeyondEnd");
         }
 
-        let limit = self.store.snapshot_id().map_or(end, |(limit, _)| limit);
+        let snapshot_end = self.store.snapshot_id().map(|(end, _)| end);
+        let limit = snapshot_end.filter(|limit| *limit >= self.store.start).unwrap_or(end);
         if end <= limit && self.lacks(id) {
             self.restart(id, None)?;
         }

@@ -42,7 +42,7 @@ impl Seen {
 pub(super) struct EpochCheck<'a> {
     part_dir: &'a Path,
     found: &'a LogFiles,
-    /// A store has neither leader changes nor a vote, so the scan of the engine has asked its only witness.
+    /// A store has neither leader changes nor a vote, and the engine's scan has compared each epoch with the state record.
     is_store: bool,
     pub(super) last: Option<Seen>,
     /// The last batch is suspect unless the next one has its epoch, and is no leader change.

@@ -195,6 +195,7 @@ impl SegmentVisitor for Pass<'_> {
 impl Pass<'_> {
     fn finish(mut self, mut read: SegmentsRead) -> Log {
         self.end_run();
+        self.report.map.first_position = read.first_position;
         self.starts.retain(|start| !self.doubted.contains(&start.offset));
         self.report.add_all(std::mem::take(&mut self.records.findings));
 

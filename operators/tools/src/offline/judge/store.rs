@@ -1,7 +1,7 @@
 //! The checks of a WAL or a Raft store.
 //!
 //! The rules of an open judge its bytes, and the values of its records are opaque. Whatever the next open corrects is a note,
-//! because no repair changes a store. Purged segments, and snapshots that the state record does not name, are not read.
+//! because no repair changes a store. Purged records, and snapshots that the state record does not name, are not read.
 
 use super::other_records::lacks_identity;
 use super::reading::{Details, log_files, read_files, summarize};
@@ -27,7 +27,7 @@ const AT_OPEN: &str = "the next open corrects this";
 static DAMAGED_EITHER: LazyLock<String> =
     LazyLock::new(|| format!("if it is a WAL, {DAMAGED_WAL}.\nIf it is a Raft store, {DAMAGED_RAFT_STORE}"));
 
-/// `refusals` are those of [`LogFiles::read`]. The report has the identity.
+/// Checks the directory of a store. `refusals` are those of [`LogFiles::read`]. The report has the identity.
 pub(super) async fn check(
     job: Job<'_>,
     found: &LogFiles,
@@ -43,7 +43,7 @@ pub(super) async fn check(
     if refusals.is_empty() {
         refusals.extend(found.missing_state_record(&kind));
     }
-    if found.segments().is_empty() && !found.is_restarting() {
+    if found.segments().is_empty() && !found.is_resetting() {
         refusals.extend(check_not_vanished(job.disk, &job.place.home, &config_for(kind.fits[0])).await.err());
     }
     // Without the state record, nothing tells purged files from needed ones.
@@ -177,7 +177,7 @@ fn check_small_files(job: Job<'_>, found: &LogFiles, report: &mut NodeReport) {
     }
 }
 
-/// Replaces each next step that is for a KRaft node.
+/// Adapts the findings to a store: drops or demotes those that its next open corrects, and replaces each next step that is for a KRaft node.
 fn advise(kind: &DirKind, report: &mut NodeReport) {
     let damaged = match kind.fits[..] {
         [LogKind::Wal] => DAMAGED_WAL,
