@@ -619,6 +619,12 @@ fn the_other_commands_and_a_node_name_its_kind_and_change_nothing() {
 fn damage_in_a_purged_record_is_no_finding() {
     for kind in [LogKind::Wal, LogKind::RaftStore] {
         let place = written(kind);
+        if kind == LogKind::Wal {
+            // Its first batch ends there.
+            let wal = block_on(open_wal(&place.path("d")));
+            block_on(wal.purge_before(12)).unwrap();
+            block_on(wal.close()).unwrap();
+        }
         let expected = content(&place, "d", kind);
 
         let files = place.path(PART).read_dir().unwrap().map(|entry| entry.unwrap().path());

@@ -4,6 +4,7 @@ use crate::files::active_segment::ActiveSegment;
 use crate::files::dir::{LogLease, MetadataDir};
 use crate::files::record_file::RecordFile;
 use crate::files::spare::release_spare;
+use crate::files::steps::remove_files;
 use crate::lane::commit_delay::CommitDelay;
 use crate::lane::pace::FastestCommit;
 use crate::lane::read_lane;
@@ -15,6 +16,7 @@ use crate::lane::shared::state::{LogLane, RecordWriter, Shared, Spare};
 use crate::lane::shared::state_file::StateFile;
 use crate::log_state::epochs::EpochCache;
 use crate::log_state::log::{LogState, Recovered};
+use crate::log_state::removal::Removed;
 use crate::log_state::state::STATE_FILE;
 use crate::log_state::state_record::DecodedFile;
 use crate::log_state::vote::{OwnId, RecordedVote};
@@ -186,6 +188,12 @@ impl LogLane {
         if found.store_state().is_none() || is_salvage {
             self.update_state_record(|_, _| {}).await.map_err(needs_space(4 * BLOCK_BYTES))?;
         }
+
+        // Only the scan could show that the segment before an empty one is purged.
+        let purged = self.shared.log_state.change(|log| log.remove_before(log.ends().start));
+        let segments = purged.iter().map(|segment| segment.base).collect();
+        remove_files(&*self.disk, &self.shared.part_dir, &Removed { segments, snapshots: Vec::new() })
+            .await?;
         Ok(())
     }
 }

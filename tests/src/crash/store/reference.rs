@@ -212,6 +212,9 @@ impl Change<'_> {
         if self.store.end() == 0 {
             self.purge((first, 0))?;
         }
+        if first < self.store.start {
+            return Err("Purged");
+        }
         if first != self.store.end() {
             return Err("NotNextIndex");
         }
