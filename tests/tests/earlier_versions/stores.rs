@@ -96,6 +96,7 @@ fn a_raft_store_with_an_identity_opens_without_writing_it_again() -> Result<(), 
 }
 
 #[test]
+#[expect(clippy::disallowed_methods, reason = "the damage need not survive a power cut")]
 fn the_migration_keeps_the_older_snapshot_if_the_newest_is_damaged() -> Result<(), EngineError> {
     let dir = unpack("fd06cba-raft-snapshot");
     let files = std::fs::read_dir(dir.dir().join(METADATA_PARTITION_DIR)).expect("the folder of the log");
