@@ -633,7 +633,10 @@ fn damage_in_a_purged_record_is_no_finding() {
         bytes[100] ^= 1;
         std::fs::write(&first, bytes).unwrap();
 
-        assert_eq!(check_commands(&place, kind, &expected), expected);
+        place.run(&["verify", "d", "--deep"]).expect(0, "Verdict: sound");
+        place.run(&["backup", "d", "--to", "store"]).expect(0, "");
+        place.shell("mkdir back && tar xzf store/*/*.tar.gz -C back").expect(0, "");
+        assert_eq!(content(&place, "back", kind), expected);
     }
 }
 
