@@ -246,7 +246,7 @@ fn a_running_raft_store_is_read_and_backed_up_after_each_step() {
                 1 => fill_raft_store(&store).await,
                 2 => assert_eq!(store.purge(id(14)).await.unwrap(), 15),
                 3 => store.truncate_to(27).await.unwrap(),
-                // Both restart the log.
+                // Both reset the log.
                 4 => assert_eq!(store.purge(id(100)).await.unwrap(), 101),
                 5 => raft_snapshot(&store, id(200)).await,
                 _ => store

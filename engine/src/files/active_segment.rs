@@ -20,6 +20,7 @@ use crate::values::ids::Offset;
 use crate::values::kind::LogKind;
 use crate::values::target::target;
 use bytes::Bytes;
+use kraftlog_codecs::index::{OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES};
 use kraftlog_codecs::names;
 use kraftlog_io::{Allocate, Disk, File, IoError, IoErrorKind, OpenHow};
 use std::path::Path;
@@ -27,8 +28,6 @@ use std::sync::Arc;
 
 /// Index entries that may wait to be written to the index file.
 const INDEX_ENTRIES_WAITING_MAX: usize = 512;
-const OFFSET_ENTRY_BYTES: u64 = 8;
-const TIME_ENTRY_BYTES: u64 = 12;
 /// The next sizes are parts of the limit in [`Preallocation::Zeroed`]. With the default of 16 MiB, a group without zeros reserves steps of
 /// 4 MiB. After a kill, open reads what was reserved.
 const RESERVE_PART: u64 = 4;
@@ -107,7 +106,7 @@ impl ActiveSegment {
             index_file,
             time_index_file,
             index_entries_written,
-            time_bytes_written: time_entries_written as u64 * TIME_ENTRY_BYTES,
+            time_bytes_written: (time_entries_written * TIME_ENTRY_BYTES) as u64,
             no_preallocation: false,
             no_zeros: false,
         })
@@ -384,12 +383,12 @@ impl ActiveSegment {
     /// is durable only after [`sync_index`](ActiveSegment::sync_index).
     pub(crate) async fn shorten_index(&mut self, entries: usize) -> Result<bool, IoError> {
         let len = self.index_file.len().await?;
-        let kept = (len / OFFSET_ENTRY_BYTES).min(entries as u64);
-        self.index_entries_written = kept as usize;
+        self.index_entries_written = entries.min(len as usize / OFFSET_ENTRY_BYTES);
+        let kept_bytes = (self.index_entries_written * OFFSET_ENTRY_BYTES) as u64;
 
-        let is_longer = len > kept * OFFSET_ENTRY_BYTES;
+        let is_longer = len > kept_bytes;
         if is_longer {
-            self.index_file.set_len(kept * OFFSET_ENTRY_BYTES).await?;
+            self.index_file.set_len(kept_bytes).await?;
         }
         Ok(is_longer)
     }
@@ -409,7 +408,7 @@ impl ActiveSegment {
         let entries = state.with(|state| state.active().index_len());
         if entries > from {
             let bytes = Bytes::from(state.with(|state| state.active().index_bytes(from)));
-            self.index_file.write_at(from as u64 * OFFSET_ENTRY_BYTES, vec![bytes]).await?;
+            self.index_file.write_at((from * OFFSET_ENTRY_BYTES) as u64, vec![bytes]).await?;
             self.index_entries_written = entries;
         }
         let time = state.with(|state| encode_time_index(&state.active().indexer.time));

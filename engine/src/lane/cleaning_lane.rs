@@ -15,7 +15,7 @@
 //! For a store, the lane only deletes the files that the log lane hands it (`log_lane/purge.rs`).
 
 use crate::files::snapshot::inspect::inspect;
-use crate::files::steps::{now_ms, remove_files, remove_segment};
+use crate::files::steps::{now_ms, remove_segment};
 use crate::lane::shared::cleaning::CleanOp;
 use crate::lane::shared::ops::{LogOp, MoveStartOp};
 use crate::lane::shared::state::Shared;
@@ -182,12 +182,11 @@ impl CleaningLane {
         let (disk, part_dir) = (&*self.disk, &self.shared.part_dir);
         let deleted = async {
             disk.keep_dir(part_dir).await?;
-            remove_files(disk, part_dir, &self.left).await
+            self.shared.delete_files(disk, &self.left).await
         };
         let deleted = deleted.await.map_err(|cause| self.failed(cause));
         if deleted.is_ok() {
-            let segments = std::mem::take(&mut self.left).segments.len();
-            Metrics::add(&self.shared.metrics.segments_removed, segments as u64);
+            self.left = Removed::default();
         }
         record(&self.shared, &deleted.map(|()| self.shared.log_state.view().start));
     }

@@ -58,6 +58,7 @@ impl Ends {
 
 /// The log, as recovery found it or left it.
 pub(crate) struct Recovered {
+    pub(crate) is_store: bool,
     pub(crate) start: Offset,
     /// In a store: the epoch of the record before the start. A KRaft log has it in the name of a snapshot.
     pub(crate) start_epoch: Option<Epoch>,
@@ -83,7 +84,7 @@ pub(crate) struct LogState {
     end: Offset,
     /// Epoch of the record before the log start, and so the last one of an empty log; 0 if there is none.
     epoch_before: Epoch,
-    is_store: bool,
+    pub(super) is_store: bool,
     durable_end: Offset,
     /// If true, the batches above the durable end are in `recent`, and may be missing in the segment.
     pub(crate) has_unwritten_group: bool,
@@ -152,6 +153,7 @@ impl LogState {
     /// The high watermark starts at the end of the newest snapshot, or at the log start.
     pub(crate) fn new(found: Recovered, recent_bytes_max: usize, fence: Arc<Fence>) -> LogState {
         let Recovered {
+            is_store,
             start,
             start_epoch,
             end,
@@ -170,7 +172,7 @@ impl LogState {
             start,
             end,
             epoch_before,
-            is_store: start_epoch.is_some(),
+            is_store,
             durable_end: end,
             has_unwritten_group: false,
             high_watermark: snapshot_end.clamp(start, end),
@@ -393,11 +395,11 @@ impl LogState {
     }
 
     /// The log starts later. Returns the segments that are completely below the new start, oldest first.
-    pub(crate) fn remove_before(&mut self, start: Offset) -> Vec<Segment> {
+    pub(crate) fn remove_before(&mut self, start: Offset) -> Vec<Offset> {
         assert!(start >= self.start, "log start {} goes back to {start}", self.start);
         assert!(start <= self.committed(), "log start {start}, only {} is committed", self.committed());
         let below = self.segments.windows(2).take_while(|pair| pair[1].1.base <= start).count();
-        let removed = self.segments.drain(..below).map(|(_, segment)| segment).collect();
+        let removed = self.segments.drain(..below).map(|(_, segment)| segment.base).collect();
         self.epoch_before = self.epochs.at(start - 1).unwrap_or(self.epoch_before);
         self.start = start;
         let first = self.segments[0].1.base;

@@ -92,6 +92,7 @@ impl Plain {
 
 fn empty() -> (LogState, Plain) {
     let recovered = Recovered {
+        is_store: false,
         marks: Marks::default(),
         start: Offset(0),
         start_epoch: None,
@@ -169,7 +170,7 @@ fn apply(log_state: &mut LogState, plain: &mut Plain, change: &Change) {
             let removed = log_state.remove_before(Offset(start));
             let first = plain.segment_of(start);
             let expected: Vec<i64> = plain.segments.iter().copied().filter(|base| *base < first).collect();
-            assert_eq!(removed.iter().map(|segment| segment.base.0).collect::<Vec<_>>(), expected);
+            assert_eq!(removed.iter().map(|base| base.0).collect::<Vec<_>>(), expected);
             plain.segments.retain(|base| *base >= first);
             plain.start = start;
             plain.generation += 1;

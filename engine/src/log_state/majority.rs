@@ -54,7 +54,7 @@ impl LogState {
     /// Commits what is durable on a majority of the voters, or, in a store, below its commit goal.
     pub(crate) fn advance_high_watermark(&mut self) {
         let own_end = self.ends().durable_end;
-        if self.commit_goal > Offset::ZERO {
+        if self.is_store {
             return self.quorum_committed(self.commit_goal, own_end);
         }
 

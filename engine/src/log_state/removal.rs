@@ -13,6 +13,12 @@ pub(crate) struct Removed {
     pub(crate) snapshots: Vec<SnapshotId>,
 }
 
+impl Removed {
+    pub(crate) fn of_segments(segments: Vec<Offset>) -> Removed {
+        Removed { segments, snapshots: Vec::new() }
+    }
+}
+
 /// Removes from the log's state what is before the end of the snapshot. A refusal changes nothing.
 pub(crate) fn move_start(
     log_state: &mut LogState,
@@ -42,7 +48,7 @@ pub(crate) fn move_start(
     }
     snapshots.iter().for_each(|older| log_state.remove_snapshot(*older));
     let segments = if start > ends.start || log_state.has_segments_before_start() {
-        log_state.remove_before(start).iter().map(|segment| segment.base).collect()
+        log_state.remove_before(start)
     } else {
         Vec::new()
     };

@@ -1,9 +1,10 @@
 //! The steps of an append before its entries are queued.
 
-use crate::lane::shared::ops::PurgeTo;
+use crate::lane::shared::ops::LogOp;
 use crate::log::entries::Entries;
 use crate::raft_store::entry::epoch;
 use crate::store::handle::{Store, check_count, offset, translate_append_error};
+use crate::sync::oneshot::oneshot;
 use crate::sync::semaphore::Permit;
 use crate::values::engine_error::EngineError;
 use crate::values::ids::Offset;
@@ -42,9 +43,14 @@ pub(super) async fn prepare<R: AsRef<[u8]>>(
     }
 
     let (is_new, is_held) = shared.log_queue.with(|order, _| (order.is_new(), order.holds > 0));
-    if is_held || is_new && first > Offset::ZERO {
-        // This also waits for a truncation. The lane decides, because another first append may be queued.
-        Box::pin(store.move_start(PurgeTo::FirstIndex(first))).await?;
+    if is_new && first > Offset::ZERO {
+        // The lane decides, because another first append may be queued.
+        let (answer, begun) = oneshot();
+        shared.log_queue.push(LogOp::BeginAt { first, answer })?;
+        shared.answer(begun).await??;
+    } else if is_held {
+        // A truncation or a reset is under way.
+        Box::pin(log.wait_for_queue()).await?;
     }
 
     let start = log.start_offset();

@@ -47,11 +47,7 @@ impl Store {
         if to.start() > self.log.start_offset() {
             Box::pin(self.verify_snapshot()).await?;
         }
-        self.move_start(to).await
-    }
 
-    /// As [`purge`](Store::purge), without a check of the snapshot.
-    pub(crate) async fn move_start(&self, to: PurgeTo) -> Result<u64, EngineError> {
         let (shared, (answer, purged)) = (self.log.shared(), oneshot());
         shared.log_queue.push(LogOp::Purge { to, answer })?;
         Ok(shared.answer(purged).await??.position())

@@ -5,6 +5,7 @@
 
 pub(crate) mod handle;
 pub(crate) mod open;
+pub(crate) mod options;
 pub(crate) mod records;
 pub(crate) mod snapshot;
 pub(crate) mod ticket;

@@ -190,7 +190,11 @@ impl LogConfig {
         }
     }
 
-    /// True if a store is opened like an observer's log, which gives up whatever is damaged.
+    /// A salvage opens a store like an observer's log, which gives up whatever is damaged.
+    pub(crate) fn with_salvage(self, is_salvage: bool) -> LogConfig {
+        LogConfig { role: if is_salvage { Role::Observer } else { Role::Voter }, ..self }
+    }
+
     pub(crate) fn is_salvage(&self) -> bool {
         self.kind.is_store() && self.role == Role::Observer
     }

@@ -125,7 +125,7 @@ impl WalOptions {
     /// # Errors
     /// The same as for [`Wal::open`].
     pub async fn open_in(&self, dir: MetadataDir) -> Result<(Wal, OpenReport), EngineError> {
-        let (store, report) = Store::open(dir, self.config()).await?;
+        let (store, report) = Store::open(dir, self.config().with_salvage(self.salvage)).await?;
         Ok((Wal::new(store), report))
     }
 }

@@ -8,6 +8,7 @@ use crate::files::snapshot::batches::READ_BYTES;
 use crate::files::snapshot::complete::{BatchScan, SnapshotSummary, Step, Verifier};
 use crate::files::steps::for_all;
 use crate::log_state::catalog::{Catalog, checkpoint_path};
+use crate::values::ids::SnapshotId;
 use crate::values::snapshot::fault::SnapshotFault;
 use crate::values::snapshot::head::{Inspected, SnapshotHead};
 use bytes::BytesMut;
@@ -44,12 +45,22 @@ pub(crate) async fn inspect_all(
 /// Those of the disk.
 pub(crate) async fn verify_all(disk: &dyn Disk, dir: &Path, all: &mut [Inspected]) -> Result<(), IoError> {
     for snapshot in all.iter_mut().filter(|snapshot| snapshot.content.is_ok()) {
-        let file = disk.open(&checkpoint_path(dir, snapshot.id), OpenHow::Read).await?;
-        if let Err(fault) = verify(file.as_ref(), snapshot.len).await? {
+        if let Err(fault) = verify_by_id(disk, dir, snapshot.id, snapshot.len).await? {
             snapshot.content = Err(fault);
         }
     }
     Ok(())
+}
+
+/// As [`verify`], for the snapshot with this id in `dir`.
+pub(crate) async fn verify_by_id(
+    disk: &dyn Disk,
+    dir: &Path,
+    id: SnapshotId,
+    len: u64,
+) -> Result<Result<(), SnapshotFault>, IoError> {
+    let file = disk.open(&checkpoint_path(dir, id), OpenHow::Read).await?;
+    Ok(verify(file.as_ref(), len).await?.map(drop))
 }
 
 /// Inspects header, footer, and size of one snapshot.

@@ -17,9 +17,8 @@ impl LogLane {
         let trimmed = self.trim(written).await;
         let left = if trimmed.is_ok() { self.write_small_files().await } else { Ok(()) };
 
-        if left.is_err() && self.shared.config.kind.is_store() && self.shared.fenced().is_none() {
-            // The record needs no new space. If it fails too, the commit index is an earlier one, as after a crash.
-            let _ = self.update_state_record(|_, _| {}).await;
+        if left.is_err() {
+            self.fall_back_to_state_record().await;
         }
 
         // Also after a failure: a program that has put an old segment back may have put an old vote back, too.

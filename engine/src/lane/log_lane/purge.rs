@@ -3,7 +3,6 @@
 //! The state record is the commit point. Order: the record; the log in memory. The cleaning lane then deletes the
 //! old files, and open deletes those that a crash leaves.
 
-use crate::files::steps::remove_files;
 use crate::lane::cleaning_lane::start_cleaning;
 use crate::lane::shared::cleaning::CleanOp;
 use crate::lane::shared::ops::PurgeTo;
@@ -12,7 +11,6 @@ use crate::log_state::catalog::checkpoint_path;
 use crate::log_state::log::LogState;
 use crate::log_state::removal::Removed;
 use crate::log_state::state::State;
-use crate::metrics::Metrics;
 use crate::values::engine_error::EngineError;
 use crate::values::error::reason;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
@@ -39,13 +37,6 @@ impl LogLane {
             );
         }
 
-        if let PurgeTo::FirstIndex(first) = to {
-            if self.shared.log_queue.with(|order, _| order.is_new()) {
-                self.reset::<EngineError>(SnapshotId { end_offset: first, epoch: Epoch::ZERO }, None).await?;
-            }
-            return Ok(self.shared.log_state.view().start);
-        }
-
         let missing = match to {
             PurgeTo::Entry(id) if !self.has_entry(id) => Some(id),
             _ => None,
@@ -64,6 +55,15 @@ impl LogLane {
             _ => self.purge_before(start).await?,
         }
         Ok(self.shared.log_state.view().start)
+    }
+
+    /// Moves the start of a Raft store to the index of its first append, but only if the store is still new.
+    pub(crate) async fn begin_at(&mut self, first: Offset) -> Result<(), EngineError> {
+        if !self.shared.log_queue.with(|order, _| order.is_new()) {
+            return Ok(());
+        }
+        self.fence_if_segment_changed().await.map_err(|cause| self.step_failed::<EngineError>(cause))?;
+        self.reset(SnapshotId { end_offset: first, epoch: Epoch::ZERO }, None).await
     }
 
     /// True if the log has the last entry of this snapshot.
@@ -101,8 +101,7 @@ impl LogLane {
             log.raise_high_watermark(start);
             log.remove_before(start)
         });
-        let segments = segments.iter().map(|segment| segment.base).collect();
-        self.delete(Removed { segments, snapshots: Vec::new() }).await;
+        self.delete(Removed::of_segments(segments)).await;
         Ok(())
     }
 
@@ -129,20 +128,19 @@ impl LogLane {
         if !self.has_less_free_space_than(FREE_BYTES_MIN).await && start_cleaning(&self.shared).is_ok() {
             // The queue closes only when this lane ends.
             let _ = self.shared.cleaning.queue().push(CleanOp::Delete(files));
-            return;
+        } else {
+            self.delete_now(&files).await;
         }
+    }
 
-        let (disk, part_dir) = (&*self.disk, &self.shared.part_dir);
+    pub(super) async fn delete_now(&mut self, files: &Removed) {
         let deleted = async {
-            remove_files(disk, part_dir, &files).await?;
-            disk.sync_dir(part_dir).await
+            self.shared.delete_files(&*self.disk, files).await?;
+            self.disk.sync_dir(&self.shared.part_dir).await
         };
-        match deleted.await {
-            Ok(()) => Metrics::add(&self.shared.metrics.segments_removed, files.segments.len() as u64),
-            Err(cause) => {
-                tracing::warn!(target: target!(), %cause, reason = reason(&cause), "the next open deletes the purged files");
-                self.fence_if_unknown(&cause);
-            }
+        if let Err(cause) = deleted.await {
+            tracing::warn!(target: target!(), %cause, reason = reason(&cause), "the next open deletes the unused files");
+            self.fence_if_unknown(&cause);
         }
         self.refill_spare().await;
     }

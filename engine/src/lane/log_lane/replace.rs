@@ -198,6 +198,12 @@ impl LogLane {
         for old in old {
             remove_segment(disk, part_dir, *old).await?;
         }
+        self.create_first_segment(base).await
+    }
+
+    /// Begins an empty log at `base`. On return, the name of its segment is durable.
+    pub(super) async fn create_first_segment(&mut self, base: Offset) -> Result<(), IoError> {
+        let (disk, part_dir) = (&*self.disk, &self.shared.part_dir);
         self.active = ActiveSegment::create(disk, part_dir, base, self.shared.config.kind).await?;
         disk.sync_dir(part_dir).await
     }

@@ -4,7 +4,6 @@
 //! of the snapshot, if the store keeps it; a state record with this intent, after which open discards all segments;
 //! the old segments; an empty one. No append comes before a record without the intent.
 
-use crate::files::active_segment::ActiveSegment;
 use crate::files::snapshot::publish::{Prepared, publish};
 use crate::files::steps::remove_files;
 use crate::lane::shared::order::Hold;
@@ -74,8 +73,6 @@ impl LogLane {
         remove_files(disk, part_dir, old).await?;
         // Some file systems free the space only with this sync.
         disk.sync_dir(part_dir).await?;
-
-        self.active = ActiveSegment::create(disk, part_dir, base, self.shared.config.kind).await?;
-        disk.sync_dir(part_dir).await
+        self.create_first_segment(base).await
     }
 }

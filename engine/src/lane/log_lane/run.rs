@@ -135,6 +135,7 @@ impl LogLane {
             Some(LogOp::MarkNewVoter { mark, answer }) => answer.send(self.mark_new_voter(mark).await),
             Some(LogOp::SaveHardState { state, answer }) => answer.send(self.save_hard_state(state).await),
             Some(LogOp::Purge { to, answer }) => answer.send(self.purge(to).await),
+            Some(LogOp::BeginAt { first, answer }) => answer.send(self.begin_at(first).await),
             Some(LogOp::ReplaceSnapshot { prepared, answer }) => {
                 answer.send(self.replace_snapshot(&prepared).await)
             }

@@ -70,10 +70,18 @@ impl LogLane {
         }
 
         let written = self.write_state(false).await;
-        if written.is_err() && self.shared.fenced().is_none() {
-            self.update_state_record(|_, _| {}).await?;
+        if written.is_err() {
+            self.fall_back_to_state_record().await;
         }
         written
+    }
+
+    /// To be called if `kraftlog.state` could not be written. The record of a store needs no new space. If it fails
+    /// too, the next open finds an earlier commit index, as after a crash.
+    pub(crate) async fn fall_back_to_state_record(&mut self) {
+        if self.shared.config.kind.is_store() && self.shared.fenced().is_none() {
+            let _ = self.update_state_record(|_, _| {}).await;
+        }
     }
 
     /// Tells the next open that `offset` cannot be read. If this fails, each later replacement of the state file tells it.

@@ -4,7 +4,6 @@ use crate::files::active_segment::ActiveSegment;
 use crate::files::dir::{LogLease, MetadataDir};
 use crate::files::record_file::RecordFile;
 use crate::files::spare::release_spare;
-use crate::files::steps::remove_files;
 use crate::lane::commit_delay::CommitDelay;
 use crate::lane::pace::FastestCommit;
 use crate::lane::read_lane;
@@ -27,7 +26,7 @@ use crate::recover::decide::scan_result::ScanResult;
 use crate::recover::decide::store_start::epoch_before;
 use crate::recover::decide::vanished_log::check_not_vanished;
 use crate::recover::decide::voters::control_history;
-use crate::recover::read::directory::read_dir;
+use crate::recover::read::dir_kind::dir_kind;
 use crate::recover::read::found_dir::FoundDir;
 use crate::recover::run::{Recovery, offered, part_dir, recover};
 use crate::sync::ending::Ending;
@@ -78,7 +77,7 @@ async fn start(
     let part_path = dir.path().join(names::METADATA_PARTITION_DIR);
     if disk.stat(&part_path).await?.is_none() {
         // Recovery would create the folder before it refuses.
-        read_dir(&**disk, &part_path, Vec::new(), &config).await?;
+        dir_kind(&**disk, &part_path, &FoundDir::empty(), &config).await?.check(dir.path(), config.kind)?;
         if config.role == Role::Voter {
             check_not_vanished(&**disk, dir.path(), &config).await?;
             dir.inner().check_log_is_back(None)?;
@@ -93,6 +92,7 @@ async fn start(
     let recovered = Recovered {
         start: scan_result.plan.start,
         start_epoch: config.kind.is_store().then(|| start_epoch(&found, &scan_result)),
+        is_store: config.kind.is_store(),
         end: scan_result.gathered.end,
         committed: found.state.as_ref().map_or(Offset::ZERO, |state| state.committed),
         segments: applied.segments,
@@ -191,10 +191,7 @@ impl LogLane {
 
         // Only the scan could show that the segment before an empty one is purged.
         let purged = self.shared.log_state.change(|log| log.remove_before(log.ends().start));
-        let segments = purged.iter().map(|segment| segment.base).collect();
-        remove_files(&*self.disk, &self.shared.part_dir, &Removed { segments, snapshots: Vec::new() })
-            .await?;
-        Ok(())
+        Ok(self.shared.delete_files(&*self.disk, &Removed::of_segments(purged)).await?)
     }
 }
 

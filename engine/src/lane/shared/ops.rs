@@ -42,6 +42,11 @@ pub(crate) enum LogOp {
         to: PurgeTo,
         answer: Sender<Result<Offset, EngineError>>,
     },
+    /// Moves the start of a new Raft store to the index of its first append.
+    BeginAt {
+        first: Offset,
+        answer: Sender<Result<(), EngineError>>,
+    },
     /// Publishes the snapshot of a store. Answers false if there is a newer one.
     ReplaceSnapshot {
         prepared: Prepared,
@@ -95,14 +100,12 @@ pub(crate) enum PurgeTo {
     Offset(Offset),
     /// After an entry, which its log may lack.
     Entry(SnapshotId),
-    /// At the index of its first append, but only if it is still new.
-    FirstIndex(Offset),
 }
 
 impl PurgeTo {
     pub(crate) fn start(self) -> Offset {
         match self {
-            PurgeTo::Offset(offset) | PurgeTo::FirstIndex(offset) => offset,
+            PurgeTo::Offset(offset) => offset,
             PurgeTo::Entry(id) => id.end_offset,
         }
     }

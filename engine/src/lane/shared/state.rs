@@ -10,6 +10,7 @@ use crate::files::active_segment::ActiveSegment;
 use crate::files::dir::{LogLease, SharedClusterId};
 use crate::files::open_files::OpenFiles;
 use crate::files::record_file::RecordFile;
+use crate::files::steps::remove_files;
 use crate::lane::commit_delay::{CommitDelay, Expected};
 use crate::lane::pace::FastestCommit;
 use crate::lane::shared::cleaning::Cleaning;
@@ -19,6 +20,7 @@ use crate::lane::shared::order::Order;
 use crate::lane::shared::snapshots::Snapshots;
 use crate::lane::shared::state_file::StateFile;
 use crate::log_state::log::{LogState, SegmentId};
+use crate::log_state::removal::Removed;
 use crate::log_state::state::{Continues, LastBatch};
 use crate::log_state::vote::RecordedVote;
 use crate::metrics::Metrics;
@@ -142,6 +144,13 @@ impl Shared {
         self.close_old_segments();
         self.read_queue.nudge();
         self.snapshots.nudge_serving();
+    }
+
+    /// Deletes and counts the files that a store no longer needs, without an fsync.
+    pub(crate) async fn delete_files(&self, disk: &dyn Disk, files: &Removed) -> Result<(), IoError> {
+        remove_files(disk, &self.part_dir, files).await?;
+        Metrics::add(&self.metrics.segments_removed, files.segments.len() as u64);
+        Ok(())
     }
 
     /// Accepts no more operations. The log lane finishes what is queued, closes the log, and then ends the other lanes.

@@ -1,6 +1,6 @@
 //! Reads as much of the log as open must, and decides where it starts and ends. Writes nothing.
 
-use crate::files::snapshot::inspect::{inspect_all, verify, verify_all};
+use crate::files::snapshot::inspect::{inspect_all, verify_all, verify_by_id};
 use crate::log_state::catalog::checkpoint_path;
 use crate::log_state::state::State;
 use crate::recover::decide::log_scan::{ExplainedGaps, LogScan, TruncateAt};
@@ -20,7 +20,7 @@ use crate::values::outcome::open_report::Scanned;
 use crate::values::snapshot::head::Inspected;
 use crate::values::snapshot::refusal::SnapshotRefusal;
 use kraftlog_io::disk::BoxFuture;
-use kraftlog_io::{Disk, IoError, OpenHow};
+use kraftlog_io::{Disk, IoError};
 use std::path::Path;
 
 /// Where the log starts and ends, and which segments and snapshots stay.
@@ -210,19 +210,18 @@ pub(super) fn lost_records(
 
 /// Refuses a snapshot that replaces the log, if it lacks committed records or is damaged.
 async fn check_replacement(scan: &LogScan<'_>, id: SnapshotId, log: LogExtent) -> Result<(), OpenError> {
-    let path = checkpoint_path(scan.part_dir, id);
     if let Some(state) = &scan.found.state
         && scan.config.role == Role::Voter
         && id.end_offset < state.committed
     {
+        let path = checkpoint_path(scan.part_dir, id);
         let (evidence, offset) = (Evidence::HighWatermark, state.committed);
         return Err(OpenError::LostRecords { evidence, offset, end: id.end_offset, path, position: 0 });
     }
 
     // The CRCs of the complete snapshot are checked, because afterwards it is the only copy of its records.
-    let file = scan.disk.open(&path, OpenHow::Read).await?;
-    match verify(&*file, scan.found.catalog.len_of(id).unwrap_or(0)).await? {
-        Ok(_) => Ok(()),
+    match verify_by_id(scan.disk, scan.part_dir, id, scan.found.catalog.len_of(id).unwrap_or(0)).await? {
+        Ok(()) => Ok(()),
         Err(fault) => {
             let (log_start, log_end) = (log.first_base, log.end);
             Err(SnapshotRefusal::SnapshotInvalid { id, log_start, log_end, fault }.into())

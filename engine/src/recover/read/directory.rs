@@ -13,8 +13,7 @@ use kraftlog_io::disk::parent;
 use kraftlog_io::{Disk, Entry};
 use std::path::Path;
 
-/// Reads everything except the content of logs and snapshots. `entries` is the listing of `part_dir`, which
-/// is empty if that does not exist.
+/// Reads everything except the content of logs and snapshots. `entries` is the listing of `part_dir`.
 pub(crate) async fn read_dir(
     disk: &dyn Disk,
     part_dir: &Path,

@@ -246,7 +246,7 @@ impl Change<'_> {
         let snapshot_end = self.store.snapshot_id().map(|(end, _)| end);
         let limit = snapshot_end.filter(|limit| *limit >= self.store.start).unwrap_or(end);
         if end <= limit && self.lacks(id) {
-            self.restart(id, None)?;
+            self.reset(id, None)?;
         }
         Ok(self.purge_before(end.min(limit)))
     }
@@ -277,7 +277,7 @@ impl Change<'_> {
             return Ok(());
         }
         if self.lacks(id) {
-            return self.restart(id, Some(snapshot));
+            return self.reset(id, Some(snapshot));
         }
         self.step(|store| {
             store.snapshot = Some(snapshot);
@@ -292,7 +292,7 @@ impl Change<'_> {
     }
 
     /// Discards the whole log.
-    fn restart(&mut self, (end, term): Id, snapshot: Option<Snapshot>) -> Result<(), &'static str> {
+    fn reset(&mut self, (end, term): Id, snapshot: Option<Snapshot>) -> Result<(), &'static str> {
         let committed = self.store.committed;
         if end <= committed || self.store.term_before(committed) > Some(term) {
             return Err("ReplacesCommitted");
