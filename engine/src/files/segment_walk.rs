@@ -63,7 +63,7 @@ enum Stop {
 impl<'a> Walk<'a> {
     /// Starts at the batch that `floor` points at.
     pub(crate) fn new(file: &'a dyn File, placed: &'a Placed, floor: Floor, wanted: Wanted) -> Walk<'a> {
-        let expected = (floor.position == 0).then_some(placed.base);
+        let expected = (floor.position == placed.front.position).then_some(placed.front.limit);
         let (buf, buf_at, boundary) = (BytesMut::new(), floor.position, floor.limit);
         Walk { file, placed, wanted, buf, buf_at, at: 0, expected, boundary, skipped_bytes: 0, start: None }
     }
@@ -80,9 +80,9 @@ impl<'a> Walk<'a> {
         wanted: Wanted,
     ) -> Result<Fetched, LogError> {
         match Walk::new(file, placed, placed.floor, wanted).collect().await {
-            // The index is a cache and may be wrong: search again from the segment's first byte.
-            Err(error) if error.is_damage() && placed.floor.position > 0 => {
-                Walk::new(file, placed, placed.front(), wanted).collect().await
+            // The index is a cache and may be wrong: search again from the front of the segment.
+            Err(error) if error.is_damage() && placed.floor.position > placed.front.position => {
+                Walk::new(file, placed, placed.front, wanted).collect().await
             }
             read => read,
         }
@@ -125,6 +125,14 @@ impl<'a> Walk<'a> {
     pub(crate) async fn end_before(mut self) -> Result<Option<NewEnd>, LogError> {
         let mut end = None;
         self.run(|walk| walk.find_end_in_buffer(&mut end)).await?;
+        Ok(end)
+    }
+
+    /// As [`end_before`](Walk::end_before), for batches that are being purged. It reads only their headers, so the
+    /// end counts only if the next header or the end of the segment confirms it. Their epochs are not checked.
+    pub(crate) async fn purged_end_before(mut self) -> Result<Option<NewEnd>, LogError> {
+        let mut end = None;
+        self.run(|walk| walk.find_purged_end_in_buffer(&mut end)).await?;
         Ok(end)
     }
 
@@ -175,22 +183,37 @@ impl<'a> Walk<'a> {
         let offset = self.wanted.from;
         while self.expected != Some(offset) {
             let header = self.header()?;
-            let next = Offset(header.next_offset());
-            if next > offset {
+            if header.next_offset() > offset.0 {
                 break;
             }
             self.check(&header)?;
-            let last = LastBatch {
-                segment: self.placed.base,
-                position: self.position(),
-                base: Offset(header.base_offset),
-                epoch: Epoch(header.leader_epoch),
-                crc: header.crc,
-            };
-            self.skip(&header);
-            *end = Some(NewEnd { offset: next, segment_bytes: self.position(), last: Some(last) });
+            *end = Some(self.skip_to_end(&header));
         }
         Ok(())
+    }
+
+    fn find_purged_end_in_buffer(&mut self, end: &mut Option<NewEnd>) -> Result<(), Stop> {
+        while (self.expected, self.position()) != (Some(self.placed.end), self.placed.bytes) {
+            let header = self.header()?;
+            if header.next_offset() > self.wanted.from.0 {
+                break;
+            }
+            *end = Some(self.skip_to_end(&header));
+        }
+        Ok(())
+    }
+
+    /// Skips the current batch, and returns where it ends.
+    fn skip_to_end(&mut self, header: &BatchHeader) -> NewEnd {
+        let last = LastBatch {
+            segment: self.placed.base,
+            position: self.position(),
+            base: Offset(header.base_offset),
+            epoch: Epoch(header.leader_epoch),
+            crc: header.crc,
+        };
+        self.skip(header);
+        NewEnd { offset: Offset(header.next_offset()), segment_bytes: self.position(), last: Some(last) }
     }
 
     fn into_answer(mut self) -> Fetched {

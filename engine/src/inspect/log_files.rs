@@ -4,8 +4,7 @@ use crate::inspect::store_state::StoreState;
 use crate::log_state::catalog::Catalog;
 use crate::log_state::state::State;
 use crate::log_state::vote::{Forgotten, NEW_VOTER_FILE};
-use crate::recover::decide::scan_result::{ScanResult, scan_result};
-use crate::recover::decide::store_start::epoch_before;
+use crate::recover::decide::scan_result::scan_result;
 use crate::recover::read::dir_kind::{DirKind, dir_kind};
 use crate::recover::read::directory::{check_has_state_record, read_all_entries, read_dir};
 use crate::recover::read::found_dir::{FoundDir, FoundSegment};
@@ -130,6 +129,8 @@ impl LogFiles {
             kind: state.kind?,
             start: state.start,
             start_epoch: state.start_epoch,
+            first_index: state.first_index,
+            log_id: state.log_id,
             committed: state.committed,
             snapshot: state.snapshot,
             hard_state: self.hard_state(),
@@ -152,14 +153,16 @@ impl LogFiles {
 
         let config = LogConfig::for_store(kind.fits[0]);
         let found = read_dir(disk, &self.part_dir, self.found.entries.clone(), &config).await?;
-        let ScanResult { plan, inspected, gathered, .. } =
-            scan_result(disk, &self.part_dir, &config, &found).await?;
+        let scanned = scan_result(disk, &self.part_dir, &config, &found).await?;
+        let (plan, (start_epoch, first_index)) = (&scanned.plan, scanned.store_start(&found));
 
         let recorded = found.state.as_ref().map_or(Offset::ZERO, |state| state.committed);
         Ok(StoreState {
             kind: config.kind,
             start: plan.start,
-            start_epoch: epoch_before(plan.start, None, &inspected, &gathered.epochs),
+            start_epoch,
+            first_index,
+            log_id: None,
             committed: recorded.max(plan.latest.map_or(plan.start, |id| id.end_offset)).max(plan.start),
             snapshot: plan.latest,
             hard_state: self.hard_state(),

@@ -2,7 +2,6 @@
 
 use crate::log_state::state::State;
 use crate::log_state::state_record::StateRecord;
-use crate::recover::decide::store_start::is_purged;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::kind::LogKind;
 use bytes::Bytes;
@@ -17,6 +16,11 @@ pub struct StoreState {
     pub start: Offset,
     /// The epoch of the record before it.
     pub start_epoch: Epoch,
+    /// The start of the log before any purge: 0 or 1.
+    pub first_index: Offset,
+    /// The same number as long as the store continues its log. A store of an earlier release and a copy have none
+    /// before their first open.
+    pub log_id: Option<u64>,
     /// Everything below is committed, and was durable.
     pub committed: Offset,
     /// The snapshot that the store uses.
@@ -28,7 +32,7 @@ pub struct StoreState {
 impl StoreState {
     /// False if the log still has its first record.
     pub fn is_purged(&self) -> bool {
-        is_purged(self.start, self.start_epoch)
+        self.start > self.first_index
     }
 
     /// The content of the record's file for a copy of the store whose log ends at `end`. The copy needs no
@@ -38,6 +42,7 @@ impl StoreState {
             kind: Some(self.kind),
             start: self.start,
             start_epoch: self.start_epoch,
+            first_index: self.first_index,
             durable_end: end,
             committed: self.committed.min(end),
             snapshot: self.snapshot,

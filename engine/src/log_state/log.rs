@@ -18,7 +18,7 @@ use crate::log_state::marks::Marks;
 use crate::log_state::recent::RecentBatches;
 use crate::log_state::replicas::Replicas;
 use crate::log_state::segment::{Floor, Segment};
-use crate::log_state::state::{LastBatch, SegmentLen, State};
+use crate::log_state::state::{LastBatch, PurgedEnd, SegmentLen, State};
 use crate::sync::fence::Fence;
 use crate::values::ids::{Epoch, Offset, SnapshotId, VoterSet};
 use crate::values::position::EpochEnd;
@@ -116,6 +116,10 @@ pub(crate) struct LogState {
     pub(super) commit_goal: Offset,
     /// In a store: its snapshot, also if the file is lost and [`snapshots`](Self::snapshots) does not list it.
     pub(crate) current_snapshot: Option<SnapshotId>,
+    /// See [`State::purged_end`].
+    pub(crate) purged_end: Option<PurgedEnd>,
+    /// See [`State::first_index`].
+    pub(crate) first_index: Offset,
     fence: Arc<Fence>,
 }
 
@@ -129,14 +133,9 @@ pub(crate) struct Placed {
     /// The next segment or the end of the log.
     pub(crate) end: Offset,
     pub(crate) floor: Floor,
+    /// The first batch that may be read. Its limit is its base offset.
+    pub(crate) front: Floor,
     pub(crate) epochs: EpochCache,
-}
-
-impl Placed {
-    /// The first byte of the segment.
-    pub(crate) fn front(&self) -> Floor {
-        Floor { position: 0, limit: self.base }
-    }
 }
 
 /// A new end of the log, at the end of a batch.
@@ -147,6 +146,12 @@ pub(crate) struct NewEnd {
     pub(crate) segment_bytes: u64,
     /// The last batch that stays.
     pub(crate) last: Option<LastBatch>,
+}
+
+impl From<PurgedEnd> for NewEnd {
+    fn from(end: PurgedEnd) -> NewEnd {
+        NewEnd { offset: end.offset, segment_bytes: end.position, last: Some(end.last) }
+    }
 }
 
 impl LogState {
@@ -193,6 +198,8 @@ impl LogState {
             replicas: None,
             commit_goal: Offset::ZERO,
             current_snapshot: None,
+            purged_end: None,
+            first_index: Offset::ZERO,
             fence,
         };
         for segment in segments {
@@ -301,7 +308,8 @@ impl LogState {
     }
 
     /// A store discards its log, which continues after `id`. Returns the old segments.
-    pub(crate) fn reset(&mut self, id: SnapshotId) -> Vec<Offset> {
+    pub(crate) fn reset(&mut self, id: SnapshotId, first_index: Offset) -> Vec<Offset> {
+        (self.first_index, self.purged_end) = (first_index, None);
         let segments = self.segments().map(|segment| segment.base).collect();
         self.replace_by(id, None, None).expect("there is no kraft.version to refuse");
         segments
@@ -404,6 +412,7 @@ impl LogState {
         self.start = start;
         let first = self.segments[0].1.base;
         self.last = self.last.filter(|last| last.segment >= first);
+        self.purged_end.take_if(|end| end.last.segment < first);
         self.epochs.cut_before(start);
         self.marks.remove_before(start);
         self.generation += 1;
@@ -600,12 +609,19 @@ impl LogState {
         let above = self.segments.partition_point(|(_, segment)| segment.base <= offset);
         let (id, segment) = &self.segments[above.checked_sub(1)?];
         let end = self.segments.get(above).map_or(self.end, |(_, next)| next.base);
+        let front =
+            match self.purged_end.filter(|end| end.last.segment == segment.base && end.offset <= offset) {
+                Some(end) => Floor { position: end.position, limit: end.offset },
+                None => Floor { position: 0, limit: segment.base },
+            };
+        let indexed = segment.floor(offset);
         Some(Placed {
             segment: *id,
             base: segment.base,
             bytes: segment.bytes,
             end,
-            floor: segment.floor(offset),
+            floor: if indexed.position > front.position { indexed } else { front },
+            front,
             epochs: self.epochs.clone(),
         })
     }
@@ -636,6 +652,8 @@ impl LogState {
         State {
             start: self.start,
             start_epoch: if self.is_store { self.epoch_before } else { Epoch::ZERO },
+            purged_end: self.purged_end,
+            first_index: self.first_index,
             snapshot: self.current_snapshot,
             durable_end: self.durable_end,
             last: self.last,

@@ -5,8 +5,8 @@
 //! epoch, and CRC of its last batch; min(high watermark, durable end); the leader epochs below the durable
 //! end; what the file announces of the next groups; whether the log was shortened, or changed by another process. *Hints* only save work, and are ignored if anything disagrees with
 //! them: the clean flag, the log start, the lengths of the segments, the position of the last batch, the
-//! offsets of control records, and the marks. The kind of the log is binding, and in a store, so are the log start,
-//! the snapshot, and the number of the state record.
+//! offsets of control records, and the marks. The kind of the log is binding, and in a store, so are the log start
+//! with its position, the snapshot, and the number of the state record.
 //!
 //! The file is text. Its last line has the CRC-32C of all lines before it. It is replaced in one step and
 //! never removed, and Kafka ignores it. A damaged file counts as missing, and the open report says so.
@@ -27,7 +27,7 @@ use crate::values::kind::LogKind;
 use crate::values::outcome::open_report::{FIRST_LINE, StateFault};
 use kraftlog_codecs::crc::crc32c;
 use kraftlog_codecs::epochs::EpochEntry;
-use std::fmt::Write as _;
+use std::fmt::{self, Write as _};
 
 /// Name of the file.
 pub const STATE_FILE: &str = "kraftlog.state";
@@ -51,6 +51,16 @@ pub(crate) struct LastBatch {
     pub(crate) epoch: Epoch,
     /// The CRC in its header.
     pub(crate) crc: u32,
+}
+
+/// In a store: the end of the last batch that is completely purged. Nothing before it in its segment is read again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct PurgedEnd {
+    /// At most the log start, which can be inside of the next batch.
+    pub(crate) offset: Offset,
+    /// Its position in the segment of `last`.
+    pub(crate) position: u64,
+    pub(crate) last: LastBatch,
 }
 
 /// Length of one segment.
@@ -87,6 +97,12 @@ pub(crate) struct State {
     pub(crate) start: Offset,
     /// In a store: the epoch of the record before the start; 0 if there is none.
     pub(crate) start_epoch: Epoch,
+    /// In a store: where the purged batches end, if that is known.
+    pub(crate) purged_end: Option<PurgedEnd>,
+    /// In a store: 1 if it began at that index, as with raft-rs, and otherwise 0. A higher start means a purge.
+    pub(crate) first_index: Offset,
+    /// In a store: a random number, by which a backup recognizes it after all its records were purged.
+    pub(crate) log_id: Option<u64>,
     /// Everything below is on stable storage.
     pub(crate) durable_end: Offset,
     /// The batch that ends there; `None` in an empty log.
@@ -117,8 +133,8 @@ pub(crate) struct State {
     pub(crate) marks: Option<Marks>,
     /// The first offset that could not be read because of damage.
     pub(crate) damaged: Option<Offset>,
-    /// The log is being shortened, so its indexes and `leader-epoch-checkpoint` may still name removed records. `None` in the files of
-    /// older builds.
+    /// The log is being shortened, so its indexes and `leader-epoch-checkpoint` may still name removed records. In a
+    /// store, the segments after the last one in `segments` are removed, too. `None` in the files of older builds.
     pub(crate) is_shortened: Option<bool>,
     /// Another process has removed or overwritten a part of the last segment. Its last batch may be there although earlier ones are not.
     pub(crate) is_segment_changed: bool,
@@ -138,6 +154,9 @@ impl State {
             clean: false,
             start: Offset::ZERO,
             start_epoch: Epoch::ZERO,
+            purged_end: None,
+            first_index: Offset::ZERO,
+            log_id: None,
             durable_end: Offset::ZERO,
             last: None,
             committed: Offset::ZERO,
@@ -181,8 +200,7 @@ impl State {
         let mut text = format!("{FIRST_LINE}\nclean {}\ndurable {}\n", self.clean, self.durable_end);
         // Writing to a string cannot fail.
         if let Some(last) = &self.last {
-            let LastBatch { segment, position, base, epoch, crc } = last;
-            let _ = writeln!(text, "last {segment} {position} {base} {epoch} {crc:08x}");
+            let _ = writeln!(text, "last {last}");
         }
         let _ = writeln!(text, "committed {}\nlevel {}", self.committed, self.checked_level);
         if self.start > Offset::ZERO {
@@ -223,6 +241,15 @@ impl State {
         }
         if self.start_epoch > Epoch::ZERO {
             let _ = writeln!(text, "start-epoch {}", self.start_epoch);
+        }
+        if let Some(PurgedEnd { offset, position, last }) = &self.purged_end {
+            let _ = writeln!(text, "purged {offset} {position} {last}");
+        }
+        if self.first_index > Offset::ZERO {
+            let _ = writeln!(text, "first-index {}", self.first_index);
+        }
+        if let Some(id) = self.log_id {
+            let _ = writeln!(text, "log-id {id:016x}");
         }
         if let Some(id) = &self.snapshot {
             let _ = writeln!(text, "snapshot {} {}", id.end_offset, id.epoch);
@@ -274,15 +301,7 @@ impl State {
             "clean" => self.clean = word()?.parse().ok()?,
             "start" => self.start = offset(word()?)?,
             "durable" => self.durable_end = offset(word()?)?,
-            "last" => {
-                self.last = Some(LastBatch {
-                    segment: offset(word()?)?,
-                    position: word()?.parse().ok()?,
-                    base: offset(word()?)?,
-                    epoch: epoch(word()?)?,
-                    crc: u32::from_str_radix(word()?, 16).ok()?,
-                });
-            }
+            "last" => self.last = Some(last_batch(words)?),
             "committed" => self.committed = offset(word()?)?,
             "level" => self.checked_level = word()?.parse().ok()?,
             "group-bytes-max" => self.group_bytes_max = word()?.parse().ok()?,
@@ -307,6 +326,12 @@ impl State {
             "shortened" => self.is_shortened = Some(word()?.parse().ok()?),
             "kind" => self.kind = Some(LogKind::from_name(word()?)?),
             "start-epoch" => self.start_epoch = epoch(word()?)?,
+            "purged" => {
+                let (offset, position) = (offset(word()?)?, word()?.parse().ok()?);
+                self.purged_end = Some(PurgedEnd { offset, position, last: last_batch(words)? });
+            }
+            "first-index" => self.first_index = offset(word()?)?,
+            "log-id" => self.log_id = Some(u64::from_str_radix(word()?, 16).ok()?),
             "snapshot" => {
                 self.snapshot = Some(SnapshotId { end_offset: offset(word()?)?, epoch: epoch(word()?)? });
             }
@@ -343,6 +368,23 @@ impl State {
         let found = next.binary_search_by_key(&base.0, |entry| entry.start_offset).ok()?;
         Some(Epoch(next[found].epoch))
     }
+}
+
+impl fmt::Display for LastBatch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let LastBatch { segment, position, base, epoch, crc } = self;
+        write!(f, "{segment} {position} {base} {epoch} {crc:08x}")
+    }
+}
+
+fn last_batch<'a>(mut words: impl Iterator<Item = &'a str>) -> Option<LastBatch> {
+    Some(LastBatch {
+        segment: offset(words.next()?)?,
+        position: words.next()?.parse().ok()?,
+        base: offset(words.next()?)?,
+        epoch: epoch(words.next()?)?,
+        crc: u32::from_str_radix(words.next()?, 16).ok()?,
+    })
 }
 
 fn epoch_and_start(word: &str) -> Option<EpochEntry> {
@@ -393,6 +435,19 @@ mod tests {
             is_segment_changed: true,
             kind: Some(LogKind::RaftStore),
             start_epoch: Epoch(1),
+            purged_end: Some(PurgedEnd {
+                offset: Offset(6),
+                position: 80,
+                last: LastBatch {
+                    segment: Offset(0),
+                    position: 10,
+                    base: Offset(4),
+                    epoch: Epoch(1),
+                    crc: 9,
+                },
+            }),
+            first_index: Offset(1),
+            log_id: Some(0xabc),
             snapshot: Some(SnapshotId::new(50, 1)),
             record_number: 3,
             continues: Some(Continues { record_number: 2, end: Offset(60) }),

@@ -6,7 +6,7 @@
 //! | --- | --- |
 //! | another kind of log, by the table in `read/dir_kind.rs` | `WrongKind`, nothing is changed |
 //! | a store whose state record is missing, damaged in both copies, or older than `kraftlog.state` says | `StateRecordLost` |
-//! | a store with segments before its start, or a snapshot that its state record does not name | removed |
+//! | a store with segments before its start or after an unfinished truncation, or a snapshot that its state record does not name | removed |
 //! | a store whose state record has the intent to reset the log | all segments are removed |
 //! | a store that 0.2.0 or an earlier release wrote | it gets a state record, and loses the files that only Kafka reads |
 //! | bad batch that lacks its end or a sector, nothing valid after it, not more data than one group | torn write: truncated, a copy kept in `kraftlog.cut/` |

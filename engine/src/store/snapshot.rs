@@ -7,10 +7,9 @@ use crate::files::snapshot::encode::Head;
 use crate::lane::{bulk_lane, snapshot_reader};
 use crate::log::handle::MetadataLog;
 use crate::log::snapshot::write;
-use crate::recover::decide::store_start::is_purged;
 use crate::store::handle::Store;
 use crate::values::engine_error::EngineError;
-use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::ids::{Offset, SnapshotId};
 use crate::values::outcome::store_error::StoreError;
 use crate::values::snapshot::error::SnapshotError;
 use bytes::Bytes;
@@ -78,8 +77,7 @@ impl Store {
     }
 
     fn has_all_records(&self) -> bool {
-        let start = self.log.start_offset();
-        !is_purged(start, self.log.epoch_at(start - 1).unwrap_or(Epoch::ZERO))
+        self.log.shared().log_state.with(|log| log.ends().start <= log.first_index)
     }
 
     /// A snapshot takes the place of records only after this process has checked all its checksums. For one that

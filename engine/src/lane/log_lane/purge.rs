@@ -3,20 +3,23 @@
 //! The state record is the commit point. Order: the record; the log in memory. The cleaning lane then deletes the
 //! old files, and open deletes those that a crash leaves.
 
+use crate::files::segment_walk::Walk;
 use crate::lane::cleaning_lane::start_cleaning;
 use crate::lane::shared::cleaning::CleanOp;
 use crate::lane::shared::ops::PurgeTo;
 use crate::lane::shared::state::LogLane;
 use crate::log_state::catalog::checkpoint_path;
-use crate::log_state::log::LogState;
+use crate::log_state::log::{LogState, NewEnd};
 use crate::log_state::removal::Removed;
-use crate::log_state::state::State;
+use crate::log_state::state::{LastBatch, PurgedEnd, State};
 use crate::values::engine_error::EngineError;
 use crate::values::error::reason;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::outcome::read::Wanted;
 use crate::values::outcome::store_error::StoreError;
 use crate::values::target::target;
-use kraftlog_io::IoError;
+use kraftlog_codecs::names;
+use kraftlog_io::{IoError, OpenHow};
 
 /// With less free space, the next append may need that of the purged files, so the purge waits for their deletion.
 const FREE_BYTES_MIN: u64 = 64 << 20;
@@ -91,18 +94,47 @@ impl LogLane {
     async fn purge_before(&mut self, start: Offset) -> Result<(), EngineError> {
         self.roll_for_space(start).await.map_err(|cause| self.step_failed::<EngineError>(cause))?;
 
+        let purged_end = self.find_purged_end(start).await;
         let change = |log: &LogState, state: &mut State| {
+            state.purged_end = purged_end;
             (state.start, state.start_epoch) = (start, log.epoch_at(start - 1).unwrap_or(state.start_epoch));
             state.committed = state.committed.max(start);
         };
         self.update_state_record(change).await.map_err(|cause| self.step_failed::<EngineError>(cause))?;
 
         let segments = self.shared.log_state.change(|log| {
+            log.purged_end = purged_end;
             log.raise_high_watermark(start);
             log.remove_before(start)
         });
         self.delete(Removed::of_segments(segments)).await;
         Ok(())
+    }
+
+    /// Where the batches below `start` end. If damage or an error hides that, the end of an earlier purge stays valid.
+    pub(super) async fn find_purged_end(&self, start: Offset) -> Option<PurgedEnd> {
+        let found = self.search_purged_end(start).await;
+        self.shared.log_state.with(|log| match found {
+            Some(NewEnd { offset, segment_bytes, last: Some(last) }) => {
+                // No checksum covers the epoch in a header.
+                let epoch = log.epoch_at(offset - 1).unwrap_or(Epoch::ZERO);
+                Some(PurgedEnd { offset, position: segment_bytes, last: LastBatch { epoch, ..last } })
+            }
+            _ => log.purged_end,
+        })
+    }
+
+    async fn search_purged_end(&self, start: Offset) -> Option<NewEnd> {
+        let (placed, last) = self.shared.log_state.with(|log| (log.place_before(start), log.last_batch()));
+        let placed = placed?;
+        if start == placed.end && last.is_some_and(|last| last.segment == placed.base) {
+            return Some(NewEnd { offset: start, segment_bytes: placed.bytes, last });
+        }
+
+        let path = self.shared.part_dir.join(names::segment_name(placed.base.0));
+        let file = self.disk.open(&path, OpenHow::Read).await.ok()?;
+        let wanted = Wanted { from: start, limit: placed.end, bytes_max: 0, generation: 0 };
+        Walk::new(&*file, &placed, placed.floor, wanted).purged_end_before().await.ok()?
     }
 
     /// The active segment can go, too, if all its records are purged and the disk is nearly full.

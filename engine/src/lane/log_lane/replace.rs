@@ -155,7 +155,7 @@ impl LogLane {
         let removed =
             self.shared.log_state.change(|log_state| replace(log_state, id, &snapshot.head, snapshot.bytes));
         self.shared.report_voters(VoterSource::Snapshot);
-        self.has_removed_epochs = true;
+        self.is_shortened = true;
         removed.snapshots.iter().for_each(|older| self.shared.snapshots.forgotten(*older));
         self.shared.close_removed_files();
         drop(spare);

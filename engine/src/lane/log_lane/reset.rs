@@ -11,6 +11,7 @@ use crate::lane::shared::state::LogLane;
 use crate::log_state::log::LogState;
 use crate::log_state::removal::Removed;
 use crate::log_state::state::{SegmentLen, State};
+use crate::recover::decide::store_start::first_index;
 use crate::values::error::Fenced;
 use crate::values::ids::{Offset, SnapshotId};
 use crate::values::kind::LogKind;
@@ -19,6 +20,7 @@ use kraftlog_io::IoError;
 
 impl LogLane {
     /// Discards the log, which continues after `id`. Appends that wait fail, because they continue the old log.
+    /// If the reset fails, they are written as usual.
     pub(super) async fn reset<E>(&mut self, id: SnapshotId, snapshot: Option<&Prepared>) -> Result<(), E>
     where
         E: From<StoreError> + From<Fenced> + From<IoError>,
@@ -29,12 +31,8 @@ impl LogLane {
         })?;
 
         let hold = Hold::new(&self.shared);
-        self.take_queued();
-        self.fail_pending_appends();
-
         let discarded = self.discard_log(id, snapshot).await;
         self.shared.log_state.change_quietly(LogState::keep_end);
-        self.continue_at_end(|_| {});
         drop(hold);
         discarded.map_err(|cause| self.step_failed(cause))
     }
@@ -47,7 +45,9 @@ impl LogLane {
 
         self.record.resume_point = None;
         self.state_file.announced.withdraw();
+        let first_index = first_index(id, snapshot.is_some());
         let change = |_: &LogState, state: &mut State| {
+            (state.first_index, state.purged_end) = (first_index, None);
             (state.intent, state.start_epoch) = (Some(id), id.epoch);
             (state.start, state.durable_end, state.committed) = (id.end_offset, id.end_offset, id.end_offset);
             state.snapshot = snapshot.map(Prepared::id).or(state.snapshot);
@@ -56,12 +56,16 @@ impl LogLane {
         };
         self.update_state_record(change).await?;
 
+        self.take_queued();
+        self.fail_pending_appends();
+
         // In one step, so that a reader who misses the entries finds the snapshot.
         let old = self.cut_log(|log| {
-            let segments = log.reset(id);
+            let segments = log.reset(id, first_index);
             let older = snapshot.and_then(|prepared| self.list_snapshot(log, prepared));
             Removed { segments, snapshots: Vec::from_iter(older) }
         });
+        self.continue_at_end(|_| {});
         self.shared.close_removed_files();
         drop(spare_handles);
 

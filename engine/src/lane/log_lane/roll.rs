@@ -81,9 +81,10 @@ impl LogLane {
         };
         disk.sync_dir(part_dir).await.inspect_err(|cause| self.fence_if_unknown(cause))?;
         self.active = next;
+        self.forget_removed_segments();
         self.state_file.rolled();
-        shared.log_state.change_quietly(|state| state.roll());
-        Metrics::add(&shared.metrics.segments_rolled, 1);
+        self.shared.log_state.change_quietly(|state| state.roll());
+        Metrics::add(&self.shared.metrics.segments_rolled, 1);
         tracing::debug!(target: target!(), %base, "new segment");
         Ok(())
     }

@@ -95,7 +95,7 @@ impl LogLane {
     /// True if `leader-epoch-checkpoint` lacks an epoch, or may have one too many.
     pub(crate) fn epochs_are_missing(&self, log_state: &LogState) -> bool {
         !self.shared.config.kind.is_store()
-            && (log_state.epochs().last() != self.epochs_on_disk || self.has_removed_epochs)
+            && (log_state.epochs().last() != self.epochs_on_disk || self.is_shortened)
     }
 
     /// Replaces `leader-epoch-checkpoint` with the epochs of the log.
@@ -103,7 +103,7 @@ impl LogLane {
         let epochs = self.shared.log_state.with(|log_state| log_state.epochs().clone());
         self.replace(names::LEADER_EPOCH_CHECKPOINT, epochs_file::format(epochs.entries()).as_bytes())
             .await?;
-        (self.epochs_on_disk, self.has_removed_epochs) = (epochs.last(), false);
+        (self.epochs_on_disk, self.is_shortened) = (epochs.last(), false);
         Ok(())
     }
 
@@ -112,6 +112,13 @@ impl LogLane {
         // The state describes the index files too.
         self.write_index_entries().await?;
         self.sync_shortened_index().await?;
+        if self.record.is_dir_unsynced {
+            self.disk
+                .sync_dir(&self.shared.part_dir)
+                .await
+                .inspect_err(|cause| self.fence_if_unknown(cause))?;
+        }
+        self.forget_removed_segments();
         if self.record.is_uncertain || self.record.file.is_gone().await? {
             self.update_state_record(|_, _| {}).await?;
         }
@@ -159,8 +166,9 @@ impl LogLane {
                 kind: Some(config.kind),
                 checked_level: if config.check_records { MetadataVersion::LATEST_TESTING.0 } else { 0 },
                 damaged: self.damaged,
-                is_shortened: Some(self.has_removed_epochs),
+                is_shortened: Some(self.is_shortened),
                 record_number: self.record.number,
+                log_id: self.record.log_id,
                 ..log_state.state(lists_from)
             };
             self.state_file.announced.write_to(&mut state);

@@ -23,7 +23,6 @@ use crate::metrics::Metrics;
 use crate::recover::apply::full_disk::{BLOCK_BYTES, needs_space};
 use crate::recover::apply::partition_dir::Apply;
 use crate::recover::decide::scan_result::ScanResult;
-use crate::recover::decide::store_start::epoch_before;
 use crate::recover::decide::vanished_log::check_not_vanished;
 use crate::recover::decide::voters::control_history;
 use crate::recover::read::dir_kind::dir_kind;
@@ -91,7 +90,7 @@ async fn start(
     config.node_id = own_id.known();
     let recovered = Recovered {
         start: scan_result.plan.start,
-        start_epoch: config.kind.is_store().then(|| start_epoch(&found, &scan_result)),
+        start_epoch: config.kind.is_store().then(|| scan_result.store_start(&found).0),
         is_store: config.kind.is_store(),
         end: scan_result.gathered.end,
         committed: found.state.as_ref().map_or(Offset::ZERO, |state| state.committed),
@@ -149,11 +148,6 @@ async fn start(
     Ok((report, lane))
 }
 
-fn start_epoch(found: &FoundDir, scan_result: &ScanResult) -> Epoch {
-    let ScanResult { plan, inspected, gathered, .. } = scan_result;
-    epoch_before(plan.start, found.store_state(), inspected, &gathered.epochs)
-}
-
 impl LogLane {
     /// Takes over the state record of a store, or writes the first one. For a store of an earlier release, that write is the
     /// commit point of the migration.
@@ -167,6 +161,8 @@ impl LogLane {
         let recorded = found.store_state().and_then(|state| state.snapshot).filter(|_| !is_salvage);
         self.shared.log_state.change(|log| {
             log.current_snapshot = scan_result.plan.latest.or(recorded);
+            log.first_index = scan_result.store_start(found).1;
+            log.purged_end = found.purged_end().filter(|end| log.place_before(end.offset).is_some());
             // Only Kafka's log forgets the high watermark.
             log.raise_high_watermark(log.committed());
         });
@@ -178,7 +174,10 @@ impl LogLane {
 
         let named = found.state.as_ref().map_or(0, |state| state.record_number);
         let number = found.record.as_ref().map_or(named, DecodedFile::number);
+        // A salvage begins another history.
+        let log_id = found.store_state().and_then(|state| state.log_id).filter(|_| !is_salvage);
         self.record = RecordWriter {
+            log_id: log_id.or_else(|| Some(self.shared.rt.random())),
             file,
             number,
             is_index_unsynced: found.is_state_file_outdated,
@@ -186,6 +185,8 @@ impl LogLane {
         };
 
         if found.store_state().is_none() || is_salvage {
+            let purged_end = self.find_purged_end(scan_result.plan.start).await;
+            self.shared.log_state.change_quietly(|log| log.purged_end = purged_end);
             self.update_state_record(|_, _| {}).await.map_err(needs_space(4 * BLOCK_BYTES))?;
         }
 
@@ -251,7 +252,7 @@ fn lane(
         node_id: own_id.known().or(found.node_id.known()),
         has_marker: None,
         epochs_on_disk: shared.log_state.with(|log_state| log_state.epochs().last()),
-        has_removed_epochs: false,
+        is_shortened: false,
         state_file: StateFile::default(),
         record: RecordWriter::default(),
         spare: if shared.config.kind.is_store() { Spare::Short } else { Spare::NotKept },

@@ -5,10 +5,11 @@
 
 use crate::lane::shared::state::LogLane;
 use crate::log_state::log::LogState;
+use crate::log_state::removal::Removed;
 use crate::log_state::state::State;
 use crate::log_state::state_record::StateRecord;
 use crate::values::engine_error::EngineError;
-use crate::values::ids::Offset;
+use crate::values::ids::{Offset, SnapshotId};
 use bytes::Bytes;
 use kraftlog_io::IoError;
 
@@ -29,7 +30,12 @@ impl LogLane {
         &mut self,
         change: impl FnOnce(&LogState, &mut State),
     ) -> Result<(), IoError> {
-        self.write_record(self.next_record(change)).await
+        let record = self.next_record(change);
+        let current = self.shared.log_state.with(|log| log.current_snapshot);
+        let new_snapshot = record.state.snapshot.filter(|id| Some(*id) != current);
+
+        let written = self.write_record(record).await;
+        written.inspect_err(|_| self.record.abandoned_snapshots.extend(new_snapshot))
     }
 
     fn next_record(&self, change: impl FnOnce(&LogState, &mut State)) -> StateRecord {
@@ -65,10 +71,20 @@ impl LogLane {
         if written.is_ok() {
             self.record.number = record.state.record_number;
             self.shared.metrics.writes.durable(begun, now);
+            self.delete_abandoned_snapshots(record.state.snapshot).await;
         } else {
             // The record may still reach the disk. No append may follow before another one has overwritten it.
             self.state_file.announced.withdraw();
         }
         written
+    }
+
+    /// Not in the background, because the caller may publish a snapshot with the same name again.
+    async fn delete_abandoned_snapshots(&mut self, recorded: Option<SnapshotId>) {
+        let mut snapshots = std::mem::take(&mut self.record.abandoned_snapshots);
+        snapshots.retain(|id| Some(*id) != recorded);
+        if !snapshots.is_empty() {
+            self.delete_now(&Removed { segments: Vec::new(), snapshots }).await;
+        }
     }
 }

@@ -5,15 +5,15 @@
 //! `kraftlog.state` again, because the first one allows a torn write as large as what was removed. A crash leaves a prefix of
 //! the old log, and the leader finds the divergence again.
 //!
-//! A store takes two syncs, and one more for each segment that it removes: its state record, and the segment. The next append
-//! announces itself in the record, and the index is synced later.
+//! A store takes two syncs: its state record, and the last segment. The next append announces itself in the record.
+//! The index and the directory are synced later. Until then, each record tells open to discard all later segments.
 //!
 //! From the call until the answer, no append is accepted, and appends that wait fail.
 
 use crate::files::active_segment::ActiveSegment;
 use crate::files::batch_start::shorten_segment;
 use crate::files::segment_walk::Walk;
-use crate::files::steps::remove_segment;
+use crate::files::steps::{remove_files, remove_segment};
 use crate::lane::log_lane::commit::newest_epoch;
 use crate::lane::shared::failure::Failed;
 use crate::lane::shared::ops::{Asked, LogOp, TruncateTo};
@@ -21,6 +21,7 @@ use crate::lane::shared::order::Order;
 use crate::lane::shared::quorum_events::VoterSource;
 use crate::lane::shared::state::LogLane;
 use crate::log_state::log::{LogState, NewEnd};
+use crate::log_state::removal::Removed;
 use crate::log_state::state::{STATE_FILE, State};
 use crate::recover::read::index_files::IndexFiles;
 use crate::values::error::reason;
@@ -144,7 +145,7 @@ impl LogLane {
         let prepared =
             self.shared.log_state.change_quietly(|log_state| log_state.prepare_truncation(to.offset));
         prepared.map_err(|committed| LogError::Committed { given: to.offset, committed })?;
-        self.has_removed_epochs = true;
+        self.is_shortened = true;
         self.state_file.announced.withdraw();
         if let Err(cause) = self.record_truncation(to).await {
             self.shared.log_state.change_quietly(|log_state| log_state.keep_end());
@@ -154,7 +155,12 @@ impl LogLane {
         self.shared.report_voters(VoterSource::Truncation);
         self.shared.close_removed_files();
         drop(spare);
-        match self.remove_after(to, &removed).await {
+        let removed = if self.shared.config.kind.is_store() {
+            self.remove_from_store(to, Removed::of_segments(removed)).await
+        } else {
+            self.remove_after(to, &removed).await
+        };
+        match removed {
             Ok(()) => {
                 tracing::info!(target: target!(), node = self.shared.node(), end = %to.offset, was = %end, "log truncated");
                 Ok(to.offset)
@@ -221,22 +227,55 @@ impl LogLane {
 
     async fn search_end(&self, mut offset: Offset) -> Result<NewEnd, LogError> {
         loop {
-            let Some(placed) = self.shared.log_state.with(|log_state| log_state.place_before(offset)) else {
+            let (purged_end, placed) = self
+                .shared
+                .log_state
+                .with(|log_state| (log_state.purged_end, log_state.place_before(offset)));
+            if let Some(end) = purged_end.filter(|end| end.offset == offset) {
+                return Ok(end.into());
+            }
+            let Some(placed) = placed else {
                 return Ok(NewEnd { offset, segment_bytes: 0, last: None });
             };
             let path = self.shared.part_dir.join(names::segment_name(placed.base.0));
             let file = self.disk.open(&path, OpenHow::Read).await?;
             let wanted = Wanted { from: offset, limit: placed.end, bytes_max: 0, generation: 0 };
             let mut found = Walk::new(&*file, &placed, placed.floor, wanted).end_before().await;
-            if placed.floor.position > 0 && !matches!(found, Ok(Some(_))) {
-                // The index is a cache and may be wrong: search again from the segment's first byte.
-                found = Walk::new(&*file, &placed, placed.front(), wanted).end_before().await;
+            if placed.floor.position > placed.front.position && !matches!(found, Ok(Some(_))) {
+                // The index is a cache and may be wrong: search again from the front of the segment.
+                found = Walk::new(&*file, &placed, placed.front, wanted).end_before().await;
             }
             match found? {
                 Some(end) => return Ok(end),
                 // The first batch of the segment contains `offset`.
-                None => offset = placed.base,
+                None => offset = placed.front.limit,
             }
+        }
+    }
+
+    /// As [`remove_after`](LogLane::remove_after), with at most one sync.
+    async fn remove_from_store(&mut self, to: NewEnd, removed: Removed) -> Result<(), IoError> {
+        let (disk, part_dir) = (&*self.disk, &self.shared.part_dir);
+        remove_files(disk, part_dir, &removed).await?;
+        self.record.is_dir_unsynced |= !removed.segments.is_empty();
+
+        let segment = self.shared.log_state.with(|log_state| log_state.active().clone());
+        self.active = ActiveSegment::open(disk, part_dir, &segment, 0, 0, self.shared.config.kind).await?;
+        if self.active.file.len().await? > to.segment_bytes {
+            self.active.file.set_len(to.segment_bytes).await?;
+            self.active.file.sync_all().await?;
+        }
+        self.record.is_index_unsynced |= self.active.shorten_index(segment.index_len()).await?;
+        self.is_shortened = self.record.is_dir_unsynced;
+        Ok(())
+    }
+
+    /// To be called after a sync of the directory. The next record no longer discards later segments, and no append
+    /// comes before it.
+    pub(super) fn forget_removed_segments(&mut self) {
+        if self.shared.config.kind.is_store() && self.is_shortened {
+            (self.is_shortened, self.record.is_dir_unsynced) = (false, false);
+            self.state_file.announced.withdraw();
         }
     }
 
@@ -249,16 +288,6 @@ impl LogLane {
         let segment = self.shared.log_state.with(|log_state| log_state.active().clone());
         let file = disk.open(&part_dir.join(names::segment_name(segment.base.0)), OpenHow::Write).await?;
         let kind = self.shared.config.kind;
-        if kind.is_store() {
-            file.set_len(to.segment_bytes).await?;
-            file.sync_all().await?;
-
-            self.active = ActiveSegment::open(disk, part_dir, &segment, 0, 0, kind).await?;
-            self.record.is_index_unsynced |= self.active.shorten_index(segment.index_len()).await?;
-            self.has_removed_epochs = false;
-            return Ok(());
-        }
-
         shorten_segment(&*file, to.segment_bytes).await?;
         file.sync_all().await?;
         // The index files are written again from memory. Times come from the old file, if it can be read.

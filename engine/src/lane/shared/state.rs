@@ -35,6 +35,7 @@ use crate::sync::{AtomicBool, Mutex, OnceLock};
 use crate::values::config::LogConfig;
 use crate::values::conflict::ReplayConflict;
 use crate::values::error::{Fenced, QueueClosed};
+use crate::values::ids::SnapshotId;
 use crate::values::ids::{Epoch, NodeId, Offset};
 use crate::values::outcome::log_error::LogError;
 use bytes::Bytes;
@@ -172,8 +173,9 @@ pub(crate) struct LogLane {
     pub(crate) has_marker: Option<bool>,
     /// Newest epoch in `leader-epoch-checkpoint`.
     pub(crate) epochs_on_disk: Option<Epoch>,
-    /// That file may have epochs of records that were removed from the end of the log. `kraftlog.state` tells that to the next open.
-    pub(crate) has_removed_epochs: bool,
+    /// That file may have epochs of records that were removed from the end of the log, or a crash can bring back
+    /// segments that a store has removed. [`State::is_shortened`](crate::log_state::state::State) tells that to the next open.
+    pub(crate) is_shortened: bool,
     pub(crate) state_file: StateFile,
     pub(crate) record: RecordWriter,
     pub(crate) spare: Spare,
@@ -209,6 +211,12 @@ pub(crate) struct RecordWriter {
     /// A crash can bring back entries of the active index that a truncation has removed. That is harmless until the
     /// next `kraftlog.state`, because open trusts only the entries before the resume point.
     pub(crate) is_index_unsynced: bool,
+    /// A crash can bring back segments that a truncation has removed.
+    pub(crate) is_dir_unsynced: bool,
+    /// The snapshots that only failed records have named. They are deleted when another record is durable.
+    pub(crate) abandoned_snapshots: Vec<SnapshotId>,
+    /// `None` in a KRaft log.
+    pub(crate) log_id: Option<u64>,
 }
 
 /// The end of the part of the log that `kraftlog.state` still describes.

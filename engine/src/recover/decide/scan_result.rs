@@ -6,7 +6,7 @@ use crate::log_state::state::State;
 use crate::recover::decide::log_scan::{ExplainedGaps, LogScan, TruncateAt};
 use crate::recover::decide::lost_end::Sign;
 use crate::recover::decide::snapshot_plan::SnapshotPlan;
-use crate::recover::decide::store_start::{EMPTY_SNAPSHOT_BYTES, migrate};
+use crate::recover::decide::store_start::{EMPTY_SNAPSHOT_BYTES, epoch_before, first_index, migrate};
 use crate::recover::read::found_dir::{FoundDir, FoundSegment};
 use crate::recover::read::known_segment::KnownSegment;
 use crate::recover::read::log_extent::LogExtent;
@@ -14,7 +14,7 @@ use crate::recover::read::purged_prefix::after_purged_prefix;
 use crate::recover::read::scan::{Gathered, NewerRecord};
 use crate::recover::read::scan_start::{ScanStart, resume};
 use crate::values::config::{LogConfig, Role};
-use crate::values::ids::{Offset, SnapshotId};
+use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::outcome::open_error::{Evidence, OpenError};
 use crate::values::outcome::open_report::Scanned;
 use crate::values::snapshot::head::Inspected;
@@ -44,6 +44,15 @@ pub(crate) struct ScanResult {
 impl ScanResult {
     pub(crate) fn extent(&self) -> LogExtent {
         self.gathered.extent(self.segments.first().map(|first| first.base))
+    }
+
+    /// In a store: the epoch of the record before its start, and its first index. For a store of an earlier
+    /// release, the files show them.
+    pub(crate) fn store_start(&self, found: &FoundDir) -> (Epoch, Offset) {
+        let (start, state) = (self.plan.start, found.store_state());
+        let epoch = epoch_before(start, state, &self.inspected, &self.gathered.epochs);
+        let inferred = first_index(SnapshotId { end_offset: start, epoch }, found.first_base() < start);
+        (epoch, state.map_or(inferred, |state| state.first_index))
     }
 
     /// True if more than zeros is removed from the end of the log.

@@ -38,8 +38,7 @@ pub(super) fn plan_of_store(
         SnapshotPlan { start, latest: None, truncate_fully_to: None, set_aside: Vec::new(), stale };
     let Some(id) = state.snapshot else { return Ok(plan) };
 
-    // The first segment also shows the purge of a single entry with index 0 and term 0.
-    let is_needed = (is_purged(log_start, state.start_epoch) || log.first_base < log_start) && !is_salvage;
+    let is_needed = log_start > state.first_index && !is_salvage;
     match inspected.iter().find(|found| found.id == id).map(|found| found.content.clone()) {
         Some(Ok(_)) => plan.latest = Some(id),
         Some(Err(fault)) if is_needed => {
@@ -62,9 +61,11 @@ pub(super) fn plan_of_store(
     Ok(plan)
 }
 
-/// False if a log with this start still has its first record. Many Raft libraries begin with index 1.
-pub(crate) fn is_purged(start: Offset, epoch_before: Epoch) -> bool {
-    start > Offset(1) || epoch_before > Epoch::ZERO
+/// The [first index](State::first_index) of a store that starts after `before`. Many Raft libraries begin with index 1.
+/// `had_entry_0` says that the log or a snapshot has had that entry.
+pub(crate) fn first_index(before: SnapshotId, had_entry_0: bool) -> Offset {
+    let begins_at_1 = before == SnapshotId::new(1, 0) && !had_entry_0;
+    if begins_at_1 { Offset(1) } else { Offset::ZERO }
 }
 
 /// Adapts the plan for a store of an earlier release, whose empty snapshots only marked the log start.
@@ -85,7 +86,7 @@ pub(super) fn migrate(plan: &mut SnapshotPlan, kind: LogKind, inspected: &[Inspe
 }
 
 /// The epoch of the record before `start`; 0 if there is none.
-pub(crate) fn epoch_before(
+pub(super) fn epoch_before(
     start: Offset,
     state: Option<&State>,
     inspected: &[Inspected],

@@ -25,7 +25,7 @@ use std::ops::Range;
 use std::path::Path;
 
 /// Bytes read at once to find a single batch.
-pub(super) const CHUNK_BYTES: u64 = 64 << 10;
+const CHUNK_BYTES: u64 = 64 << 10;
 
 /// Where the scan of the log begins, and what is known of the log before that place.
 pub(crate) struct ScanStart {

@@ -7,7 +7,7 @@
 
 use crate::files::spare::SPARE_FILE;
 use crate::log_state::epochs::EpochCache;
-use crate::log_state::state::{Continues, State};
+use crate::log_state::state::{Continues, PurgedEnd, State};
 use crate::log_state::state_record::DecodedFile;
 use crate::recover::read::found_dir::{FoundDir, FoundSegment};
 use crate::values::ids::Offset;
@@ -18,6 +18,17 @@ impl FoundDir {
     /// The state of a store, unless 0.2.0 or an earlier release wrote it last.
     pub(crate) fn store_state(&self) -> Option<&State> {
         self.state.as_ref().filter(|state| state.kind.is_some_and(LogKind::is_store))
+    }
+
+    /// Where the purged batches end in the first segment. `None` if the state does not fit that file.
+    pub(crate) fn purged_end(&self) -> Option<PurgedEnd> {
+        let (state, first) = (self.store_state()?, self.segments.first()?);
+        state.purged_end.filter(|end| {
+            end.last.segment == first.base
+                && first.base < end.offset
+                && end.offset <= state.start
+                && (1..=first.len).contains(&end.position)
+        })
     }
 
     /// Replaces [`state`](FoundDir::state) by the combination of both files, if there is a state record.
@@ -37,6 +48,7 @@ impl FoundDir {
             self.state = Some(state);
             self.is_state_file_outdated = true;
         }
+        self.drop_truncated_segments();
         self.drop_purged_segments();
     }
 
@@ -48,6 +60,17 @@ impl FoundDir {
             _ => *name == SPARE_FILE && self.partition_metadata_exists,
         };
         self.entries.iter().map(|entry| &entry.name).filter(move |name| self.is_store() && is_obsolete(name))
+    }
+
+    /// A truncation removes the later segments without an fsync. Those that are left count as temporary.
+    fn drop_truncated_segments(&mut self) {
+        let shortened = self.state.as_ref().filter(|state| state.is_shortened == Some(true));
+        let Some(last) = shortened.and_then(|state| state.segments.last()) else { return };
+
+        let segments = self.segments.extract_if(.., |segment| segment.base > last.base);
+        self.temporary.extend(segments.map(|segment| names::segment_name(segment.base.0)));
+        let indexes = self.indexes.extract_if(.., |(base, _)| *base > last.base);
+        self.temporary.extend(indexes.map(|(_, name)| name));
     }
 
     /// A purge deletes files after it has returned, in any order and without an fsync. Those that are left

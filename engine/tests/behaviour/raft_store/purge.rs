@@ -1,11 +1,11 @@
 //! Purges, inside the log and beyond it.
 
 use super::{append, content, id, with_entries, write_snapshot};
-use crate::store::sim::{Sim, store_error};
+use crate::store::sim::{Sim, has_suffix, store_error};
 use crate::support::sim_node::disks_during;
-use futures_util::future::select;
+use futures_util::future::{join, select};
 use kraftlog::io::Op;
-use kraftlog::io::sim::Errno;
+use kraftlog::io::sim::{Errno, Fault};
 use kraftlog::store::StoreError;
 use std::collections::BTreeSet;
 use std::pin::pin;
@@ -199,4 +199,41 @@ fn an_append_at_a_purged_index_says_so() {
         store_error(sim.block_on(append(&store, 1, &[1]))),
         StoreError::Purged { position: 1, start: 3 }
     );
+}
+
+/// These appends failed as if the log had been discarded, and `flush` did not report them.
+#[test]
+fn the_appends_behind_a_failed_reset_are_written() {
+    let (sim, store) = with_entries(&[1, 1]);
+    let mut is_first = true;
+    sim.disk().on_step(move |_, step| {
+        let is_record = step.op == Op::Write && has_suffix(&step.path, "kraftlog.own-state");
+        (is_record && std::mem::take(&mut is_first)).then_some(Fault::Fails(Errno::IO))
+    });
+
+    sim.block_on(async {
+        let (purged, queued) = join(store.purge(id(10, 2)), store.append_entries(2, [(1, "1")])).await;
+        purged.unwrap_err();
+        drop(queued.unwrap());
+        store.flush().await.unwrap();
+    });
+    let restarted = sim.power_cut();
+    let store = restarted.raft_store();
+    assert_eq!(restarted.block_on(content(&store)), (0, vec![1, 1, 1]));
+}
+
+#[test]
+fn a_truncation_at_the_start_does_not_read_the_purged_entry_before_it() {
+    let (sim, store) = with_entries(&[1, 1, 1]);
+    sim.block_on(store.purge(id(1, 1))).unwrap();
+    let sim = sim.power_cut();
+    // Each batch has 69 bytes.
+    sim.edit(&sim.last_file(".log"), |bytes| bytes[..2 * 69].fill(0xff));
+
+    let store = sim.raft_store();
+    sim.block_on(store.truncate_to(2)).unwrap();
+    sim.block_on(append(&store, 2, &[2])).unwrap();
+    let restarted = sim.power_cut();
+    let store = restarted.raft_store();
+    assert_eq!(restarted.block_on(content(&store)), (2, vec![2]));
 }

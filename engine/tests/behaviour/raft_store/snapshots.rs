@@ -154,10 +154,10 @@ fn a_lost_snapshot_is_an_error_after_the_purge_of_entry_0_in_term_0() {
     let (sim, store) = with_entries(&[0, 1]);
     sim.block_on(write_snapshot(&store, id(1, 1), "state")).unwrap();
     sim.block_on(store.purge(id(0, 0))).unwrap();
-    let sim = sim.power_cut();
     sim.remove(&sim.last_file(".checkpoint"));
 
-    assert_eq!(sim.refusal(LogKind::RaftStore).kind(), ErrorKind::Corrupt);
+    assert_eq!(sim.block_on(store.open_snapshot()).unwrap_err().kind(), ErrorKind::Corrupt);
+    assert_eq!(sim.power_cut().refusal(LogKind::RaftStore).kind(), ErrorKind::Corrupt);
 }
 
 #[test]

@@ -2,7 +2,8 @@
 
 use super::{append, content, id, with_entries};
 use crate::store::sim::{Sim, store_error};
-use crate::support::sim_node::{begin_and_drop, disks_during};
+use crate::support::sim_node::{begin_and_drop, disks_during, part};
+use kraftlog::bare_log::LogKind;
 use kraftlog::raft_store::RaftStoreOptions;
 use kraftlog::store::StoreError;
 use std::collections::BTreeSet;
@@ -95,4 +96,57 @@ fn a_crash_during_a_truncation_leaves_no_gap() {
     });
     let lens = BTreeSet::from_iter(lens);
     assert_eq!((lens.first(), lens.last()), (Some(&3), Some(&7)));
+}
+
+/// The removal of the later segments is not durable when the truncation returns.
+#[test]
+fn a_power_cut_brings_back_no_removed_segment_and_loses_no_later_one() {
+    for (index, rests) in [(3, false), (3, true), (4, false), (4, true)] {
+        let sim = Sim::new().with_small_segments();
+        let store = sim.raft_store();
+        (0..10).for_each(|first| sim.block_on(append(&store, first, &[1])).unwrap());
+        sim.rest();
+        sim.block_on(store.truncate_to(index)).unwrap();
+
+        let mut terms = vec![1; index as usize];
+        for next in index..10 {
+            for seed in 0..8 {
+                let restarted = sim.restart_on(sim.disk().crash(seed));
+                let (store, report) = restarted.try_open(LogKind::RaftStore).unwrap();
+                let records = restarted.block_on(store.records());
+                assert_eq!(records, Vec::from_iter(terms.iter().map(u64::to_string)), "seed {seed}");
+                assert!(report.lost_end.is_none(), "{report}");
+            }
+            if rests {
+                sim.rest();
+            }
+            sim.block_on(append(&store, next, &[2])).unwrap();
+            terms.push(2);
+        }
+    }
+}
+
+/// A fast log begins a segment without a new state record, and the last one told open to discard that segment.
+#[test]
+fn a_segment_that_a_fast_log_begins_after_a_truncation_survives() {
+    for has_state_file in [false, true] {
+        let sim = Sim::new();
+        let store = sim.raft_store();
+        let append_mib = |term| {
+            let queued = store.append_entries(store.indexes().end, [(term, vec![1; 1 << 20])]);
+            sim.block_on(async { queued.await?.durable().await }).unwrap();
+        };
+
+        (0..9).for_each(|_| append_mib(1));
+        sim.block_on(store.truncate_to(1)).unwrap();
+        append_mib(2);
+        if has_state_file {
+            sim.rest();
+        }
+        (0..7).for_each(|_| append_mib(2));
+
+        let restarted = sim.power_cut();
+        restarted.remove(&part("kraftlog.state"));
+        assert_eq!(restarted.raft_store().indexes(), 0..9);
+    }
 }

@@ -174,3 +174,72 @@ fn a_zeroed_sector_among_purged_records_does_not_stop_a_full_scan() {
         assert_eq!((store.range(), sim.block_on(store.records()).len()), (150..200, 50));
     }
 }
+
+/// Reads and the scan of open followed the headers from the index entry before the log start.
+#[test]
+fn nothing_needs_the_bytes_of_purged_records() {
+    let cases = [3, 6].into_iter().flat_map(|start| [(start, false), (start, true)]);
+    for (kind, (start, is_closed)) in cases.flat_map(|case| STORES.map(|kind| (kind, case))) {
+        let sim = Sim::new().without_tail_cache();
+        let store = sim.open(kind);
+        (0..6).for_each(|_| sim.block_on(store.append("x")).unwrap());
+        sim.block_on(store.purge_before(start)).unwrap();
+        if is_closed {
+            sim.block_on(store.close()).unwrap();
+        }
+
+        let sim = sim.power_cut();
+        // Each batch has 69 bytes.
+        sim.edit(&sim.last_file(".log"), |bytes| bytes[..69 * start as usize].fill(0xff));
+        let store = sim.open(kind);
+        sim.block_on(store.append("x")).unwrap();
+        assert_eq!(sim.block_on(store.records()), vec!["x"; 7 - start as usize]);
+
+        sim.block_on(store.purge_before(start + 1)).unwrap();
+        let restarted = sim.power_cut();
+        restarted.remove(&part("kraftlog.state"));
+        assert_eq!(restarted.open(kind).range(), start + 1..7);
+    }
+}
+
+/// No checksum covers the length of a batch, so a purge must not take the position of the next one from it alone.
+#[test]
+fn a_wrong_length_before_the_new_start_is_not_stored() {
+    for kind in STORES {
+        let sim = Sim::new().without_tail_cache();
+        let store = sim.open(kind);
+        (0..6).for_each(|_| sim.block_on(store.append("x")).unwrap());
+
+        // Each batch has 69 bytes, and its length ends at byte 11.
+        let flip = || sim.edit(&sim.last_file(".log"), |bytes| bytes[2 * 69 + 11] ^= 2);
+        flip();
+        sim.block_on(store.purge_before(3)).unwrap();
+        flip();
+        assert_eq!(sim.block_on(store.records()), ["x"; 3]);
+    }
+}
+
+/// The file stayed until the next open.
+#[test]
+fn a_snapshot_whose_state_record_fails_is_deleted_after_the_next_record() {
+    for (kind, is_repeated) in STORES.into_iter().flat_map(|kind| [(kind, false), (kind, true)]) {
+        let sim = Sim::new();
+        let store = sim.open(kind);
+        (0..3).for_each(|_| sim.block_on(store.append("record")).unwrap());
+        sim.block_on(store.write_snapshot(1, "old")).unwrap();
+
+        sim.fail(Op::Write, "kraftlog.own-state", Errno::IO);
+        sim.block_on(store.write_snapshot(2, "new")).unwrap_err();
+        assert_eq!(sim.files(".checkpoint").len(), 2, "the failed record may name the new one");
+        sim.disk().clear_hook();
+        if is_repeated {
+            sim.block_on(store.write_snapshot(2, "new")).unwrap();
+        }
+        sim.rest();
+
+        assert_eq!(sim.files(".checkpoint").len(), 1);
+        let restarted = sim.power_cut();
+        let store = restarted.open(kind);
+        assert_eq!(restarted.block_on(store.snapshot_bytes()), if is_repeated { b"new" } else { b"old" });
+    }
+}

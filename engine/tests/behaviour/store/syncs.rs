@@ -129,17 +129,18 @@ fn a_truncation_below_the_written_index_entries_takes_no_more() {
 }
 
 #[test]
-fn a_truncation_takes_one_more_sync_for_each_segment_that_it_removes() {
-    for removed in 1..=3 {
+fn a_truncation_that_removes_segments_takes_no_more() {
+    // Each segment has two entries. After an even index, the next append begins a segment.
+    for (index, rests) in (1..8).flat_map(|index| RESTS.map(|rests| (index, rests))) {
         let sim = Sim::new().with_small_segments();
         let store = sim.raft_store();
         sim.block_on(append_one_by_one(&store, 10, 1, 5));
 
-        assert_syncs(&sim, true, 4 + removed, async {
-            store.truncate_to(9 - 2 * removed as u64).await.unwrap();
+        assert_syncs(&sim, rests, 4, async {
+            store.truncate_to(index).await.unwrap();
             append_one_by_one(&store, 1, 2, 5).await;
         });
-        assert_eq!(sim.files(".log").len(), 5 - removed);
+        assert_eq!(sim.files(".log").len() as u64, 1 + index / 2);
     }
 }
 
