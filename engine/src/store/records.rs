@@ -5,7 +5,7 @@ use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::log_error::LogError;
 use crate::values::outcome::read::Fetched;
 use bytes::Bytes;
-use kraftlog_codecs::batch::Batches;
+use kraftlog_codecs::batch::Batch;
 use std::ops::{ControlFlow, Range};
 
 /// Calls `visit` for each record in `range`, until it breaks. The values share the buffer of the read.
@@ -16,8 +16,11 @@ pub(crate) fn for_each_record(
     mut visit: impl FnMut(Offset, Epoch, Bytes) -> ControlFlow<()>,
 ) -> Result<ControlFlow<()>, EngineError> {
     let bad = |cause| LogError::BadBatch { offset: range.start, cause };
-    for (_, batch) in Batches::new(&fetched.bytes) {
-        let batch = batch.map_err(bad)?;
+    let mut rest = &fetched.bytes[..];
+    while !rest.is_empty() {
+        // The read has checked the CRC.
+        let batch = Batch::parse(rest).map_err(bad)?;
+        rest = &rest[batch.header().size()..];
         let epoch = Epoch(batch.header().leader_epoch);
 
         for record in batch.records().map_err(bad)? {
