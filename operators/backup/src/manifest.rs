@@ -59,6 +59,9 @@ pub(crate) struct Traces {
     /// Only for a WAL or a Raft store, whose state can change without a new record.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) store_state_crc: Option<u32>,
+    /// Only for these two, which may purge all records between two backups.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) log_id: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -70,6 +73,11 @@ impl Manifest {
     /// True if its writer found nothing wrong, apart from what it did not understand. Such a backup counts for the retention.
     pub fn is_intact(&self) -> bool {
         self.is_sound || self.is_otherwise_sound
+    }
+
+    /// False for a WAL or a Raft store. Its application purges what it no longer needs, so records that no backup has are no fault.
+    pub(crate) fn must_have_all_records(&self) -> bool {
+        self.traces.store_state_crc.is_none()
     }
 
     /// `shown` is the name of the file in messages.

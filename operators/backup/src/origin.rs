@@ -137,6 +137,11 @@ impl Origin {
         self.directory.report.store.as_ref()?.state_crc()
     }
 
+    /// `None` for a KRaft log, and for a WAL or a Raft store that this release has not opened yet.
+    pub(crate) fn log_id(&self) -> Option<String> {
+        Some(format!("{:016x}", self.directory.report.store.as_ref()?.log_id()?))
+    }
+
     pub(crate) fn topic_count(&self) -> u64 {
         self.topics.values().flatten().count() as u64
     }
@@ -162,6 +167,7 @@ impl Origin {
             last_batch_crc: self.batch_at(self.newest.end - 1)?.map(|header| header.crc),
             topic_ids,
             store_state_crc: self.store_state_crc(),
+            log_id: self.log_id(),
         })
     }
 }

@@ -111,11 +111,21 @@ impl StoreCheck<'_> {
 
         let missing = line.missing.iter().map(|backup| stored(store, line, backup));
         report.problems.extend(missing.map(Problem::Missing));
-        for gap in line.gaps(|backup| !unusable.contains(backup)) {
+        for gap in self.gaps(line, &unusable) {
             let is_accepted = self.accepted_gaps.contains(&gap);
             report.problems.push(if is_accepted { Problem::AcceptedGap(gap) } else { Problem::Gap(gap) });
         }
         Ok(report)
+    }
+
+    /// The gaps that are faults. The manifest is read only if the line has a gap.
+    fn gaps(&self, line: &Line, unusable: &BTreeSet<&BackupName>) -> Vec<Range<Offset>> {
+        let is_usable = |backup: &BackupName| !unusable.contains(backup);
+        let gaps = line.gaps(is_usable);
+
+        let newest = line.present().rfind(|backup| is_usable(backup)).filter(|_| !gaps.is_empty());
+        let manifest = newest.and_then(|newest| self.store.manifest(line, newest).ok());
+        if manifest.is_none_or(|manifest| manifest.must_have_all_records()) { gaps } else { Vec::new() }
     }
 
     /// The newest first. Without `deep`, only the one that a reader tries first.

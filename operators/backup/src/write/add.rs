@@ -47,7 +47,7 @@ pub struct Backup {
     pub is_new: bool,
     /// If it begins a line: the other lines of the store.
     pub other_lines: Vec<String>,
-    /// The offsets since the previous backup that the directory no longer has.
+    /// The offsets since the previous backup that the directory no longer has. `None` for a WAL or a Raft store.
     pub gap: Option<Range<Offset>>,
     /// See [`Archive::findings`].
     pub findings: Vec<Finding>,
@@ -173,6 +173,7 @@ impl Addition<'_> {
         inventory.add(&line.name, &name);
 
         let stored_end = previous.as_ref().and_then(|previous| previous.stored_end);
+        let gap = stored_end.filter(|_| manifest.must_have_all_records()).map(|end| end..name.start);
         Ok(Backup {
             is_new: true,
             much_newer: previous
@@ -182,7 +183,7 @@ impl Addition<'_> {
             is_first: previous.is_none() && other_lines.is_empty() && inventory.unlisted.is_empty(),
             is_plain_beside_encrypted: is_plain_beside_encrypted(inventory, &name),
             other_lines,
-            gap: stored_end.map(|end| end..name.start).filter(|gap| !gap.is_empty()),
+            gap: gap.filter(|gap| !gap.is_empty()),
             findings: archive.findings().to_vec(),
             not_understood: archive.not_understood().to_vec(),
             origin_findings: origin.findings.clone(),

@@ -1,7 +1,8 @@
 //! Whether a log continues a line. Without evidence it does not: a needless line costs a choice, and a mixed one can cost the cluster.
 //!
 //! A log with another cluster id, or that of a restored quorum, never continues a line. Usually the log has the last batch of the newest
-//! backup, which decides. Otherwise the log must not contradict that backup, and the two must share the first batch of an epoch, or topic ids.
+//! backup, which decides. Otherwise the log must not contradict that backup, and the two must share the first batch of an epoch, topic ids,
+//! or the id of a WAL or a Raft store.
 //!
 //! An election can replace the last records of a log. That is no contradiction if the backup did not know them as committed, and the last
 //! shared record is at most five minutes before its end. For example, a backup ends at offset 900, and knows that the records before 890 are
@@ -36,6 +37,8 @@ const ELECTIONS_MAX: u32 = 1000;
 pub(super) enum Evidence {
     /// Topic ids are random, so a cluster that was formatted again has none of the old ones.
     Topics,
+    /// Both are of one directory of a WAL or a Raft store.
+    LogId,
     /// Both have the same first batch of an epoch.
     Epoch,
     /// The log has the last batch of the backup.
@@ -102,6 +105,8 @@ pub(super) fn continuation(
     };
     let evidence = if ours.starts.iter().any(|start| theirs.starts.contains(start)) {
         Some(Evidence::Epoch)
+    } else if backup.traces.log_id.is_some() && backup.traces.log_id == origin.log_id() {
+        Some(Evidence::LogId)
     } else {
         let is_after_gap = is_newer && !matches!(relation, Relation::Diverged(_));
         has_topics_of(origin, name, backup, is_after_gap).then_some(Evidence::Topics)

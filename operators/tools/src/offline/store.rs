@@ -40,6 +40,11 @@ impl StoreSummary {
         Some(self.state.as_ref()?.hard_state.as_ref()?.len())
     }
 
+    /// Returns the random number that it keeps for as long as it continues its log. A copy gets another one.
+    pub fn log_id(&self) -> Option<u64> {
+        self.state.as_ref()?.log_id
+    }
+
     /// Returns a checksum of all that can change without an append: start, commit index, snapshot, and hard state.
     pub fn state_crc(&self) -> Option<u32> {
         let StoreState { start, committed, snapshot, hard_state, .. } = self.state.as_ref()?;
