@@ -55,18 +55,28 @@ impl StoreStateView {
     /// One line for each value.
     pub(crate) fn lines(&self) -> Vec<String> {
         let Some(state) = &self.state else { return vec!["damage hides its state".to_owned()] };
-        let epoch = if self.kind == LogKind::RaftStore.name() { "term" } else { "epoch" };
-        let saved = if self.kind == LogKind::Wal.name() { "saved state" } else { "hard state" };
+        let is_wal = self.kind == LogKind::Wal.name();
+        let with_term = |offset: i64, term: i32| {
+            if is_wal { offset.to_string() } else { format!("{offset}, term {term}") }
+        };
         let or_none = |text: Option<String>| text.unwrap_or_else(|| "none".to_owned());
 
-        let snapshot =
-            state.snapshot.as_ref().map(|id| format!("end offset {}, {epoch} {}", id.end_offset, id.epoch));
-        vec![
+        let mut lines = vec![
             format!("start offset: {}", state.start_offset),
-            format!("end offset: {}, {epoch} {}", state.end_offset, state.last_epoch),
-            format!("commit index: {}", or_none(state.commit_index.map(|index| index.to_string()))),
-            format!("snapshot: {}", or_none(snapshot)),
-            format!("{saved}: {}", or_none(state.hard_state_bytes.map(|bytes| format!("{bytes} bytes")))),
-        ]
+            format!("end offset: {}", with_term(state.end_offset, state.last_epoch)),
+        ];
+        if !is_wal {
+            lines.push(format!(
+                "commit index: {}",
+                or_none(state.commit_index.map(|index| index.to_string()))
+            ));
+        }
+
+        let snapshot =
+            state.snapshot.as_ref().map(|id| format!("end offset {}", with_term(id.end_offset, id.epoch)));
+        let saved = or_none(state.hard_state_bytes.map(|bytes| format!("{bytes} bytes")));
+        lines.push(format!("snapshot: {}", or_none(snapshot)));
+        lines.push(format!("{}: {saved}", if is_wal { "saved state" } else { "hard state" }));
+        lines
     }
 }

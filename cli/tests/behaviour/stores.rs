@@ -1,6 +1,6 @@
 //! WALs and Raft stores: `dump`, `info`, `verify`, and `backup` read them, and the other commands refuse them.
 
-use crate::support::{ID, Place};
+use crate::support::{ID, Place, binary};
 use crate::verify::{findings, unchanged_json};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_core::bare_log::{LogKind, MetadataDir, MetadataLog, OpenError};
@@ -406,6 +406,23 @@ fn info_shows_the_state_of_a_raft_store() {
 }
 
 #[test]
+fn info_shows_no_term_and_no_commit_index_for_a_wal() {
+    let text = "Found WAL:\n  start offset: 10\n  end offset: 30\n  snapshot: end offset 20\n  saved state: 8 bytes\n";
+    written(LogKind::Wal).run(&["info", "d"]).expect(0, text);
+}
+
+#[test]
+fn info_does_not_call_a_wal_unformatted_that_it_may_not_read() {
+    let place = written(LogKind::Wal);
+    let is_root = rustix::process::getuid().is_root();
+    let prefix = if is_root { "setpriv --bounding-set=-dac_override,-dac_read_search" } else { "env" };
+
+    let line = format!("chmod 0 {PART}; {prefix} {} info d; chmod 700 {PART}", binary().display());
+    let ran = place.shell(&line).expect(0, "Permission denied");
+    assert!(!ran.out.contains("not formatted"), "{}", ran.out);
+}
+
+#[test]
 fn damage_that_an_open_refuses_is_a_finding_and_its_advice_helps() {
     let flip = |place: &Place, pattern: &str| {
         let file = place.shell(&format!("ls {PART}/{pattern} | tail -1")).out;
@@ -557,6 +574,38 @@ fn the_backups_of_one_log_without_identity_do_not_age_those_of_another() {
     let mut backups = Vec::from_iter(place.path("store").read_dir().unwrap().map(|line| files(line) / 2));
     backups.sort();
     assert_eq!(backups, [3, 4]);
+}
+
+/// Each backup began a new line, and `--keep` removed none.
+#[test]
+fn the_backups_of_a_queue_that_purges_all_its_records_are_one_line() {
+    let place = Place::empty();
+    for days_ago in (0..6).rev() {
+        block_on(async {
+            let wal = open_wal(&place.path("d")).await;
+            let offset = wal.append(["job"]).await.unwrap();
+            wal.purge_before(offset + 1).await.unwrap();
+            wal.close().await.unwrap();
+        });
+        // Without a record, a backup has the time of this file.
+        place.shell(&format!("touch -d '{days_ago} days ago' {RECORD}")).expect(0, "");
+
+        let keep: &[&str] = if days_ago == 0 { &["--keep", "60h", "--keep-at-least", "1"] } else { &[] };
+        let ran = place.run(&[&["backup", "d", "--to", "store"], keep].concat()).expect(0, "backed up");
+        assert!(!ran.err.contains("no backup has") && !ran.err.contains("new line"), "{}", ran.err);
+    }
+    assert_eq!(place.shell("ls store/*/*.tar.gz").out.lines().count(), 3);
+    place.run(&["verify", "store", "--deep"]).expect(0, "");
+
+    // Another queue does not continue that line, although its offsets would.
+    block_on(async {
+        let wal = open_wal(&place.path("other")).await;
+        wal.append(["job"; 10]).await.unwrap();
+        wal.purge_before(10).await.unwrap();
+        wal.close().await.unwrap();
+    });
+    place.run(&["backup", "other", "--to", "store"]).expect(0, "");
+    assert_eq!(place.path("store").read_dir().unwrap().count(), 2);
 }
 
 #[test]

@@ -22,6 +22,8 @@ pub(super) struct LogSection {
     pub(super) problems: Vec<String>,
     /// True if the log is gone, and `problems` says nothing else.
     pub(super) is_only_lost: bool,
+    /// True if there may be a log, but it cannot be read.
+    pub(super) is_unreadable: bool,
     pub(super) warnings: Vec<String>,
     /// Directories with old files that a restore has kept.
     pub(super) old_files: Vec<String>,
@@ -113,6 +115,7 @@ impl LogSection {
 
     /// `ReportFile` recognizes the beginning of this sentence, and of the next one.
     fn add_unreadable(&mut self, error: &dyn std::error::Error) {
+        self.is_unreadable = true;
         self.problems.push(format!("The metadata log cannot be read: {}", chain(error)));
     }
 

@@ -82,7 +82,7 @@ pub(crate) fn run(args: &InfoArgs, out: &mut Output) -> Result<Exit, Failure> {
     let named = match config {
         Some(config) => Named::Node(config.node_id()),
         None if log.store.is_some() => Named::Store,
-        None => Named::Directory { has_log: log.report.is_some() },
+        None => Named::Directory { has_log: log.report.is_some() || log.is_unreadable },
     };
     let mut problems = identity::problems(disk, &ensemble, named);
     problems.extend(log.problems.clone());

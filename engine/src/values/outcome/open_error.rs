@@ -427,7 +427,8 @@ pub const VANISHED_OF_NODE: &str = "bring the folder back, or restore the node f
 pub const VANISHED_OF_STORE: &str = "bring the folder back. Under a Raft library, it had the vote: without it, remove the node from its quorum, and add one \
     with a new directory. Without a quorum, put a backup there. To begin an empty log on purpose, remove kraftlog.has-log";
 /// What to do about a damaged WAL.
-pub const DAMAGED_WAL: &str = "keep a copy of the directory, and put a backup in its place, or open it once with `WalOptions::salvage` to give up what is damaged";
+pub const DAMAGED_WAL: &str = "keep a copy of the directory. Then unpack a backup with `tar` into an empty directory, or open this one once with \
+    `WalOptions::salvage`, which gives up all records from the first damaged one on";
 /// What to do about a damaged Raft store.
 pub const DAMAGED_RAFT_STORE: &str = "a node that forgets votes or entries endangers its cluster, so keep the directory, remove the node from the cluster, \
     and add one with a new directory";
