@@ -112,13 +112,12 @@ impl LogLane {
         // The state describes the index files too.
         self.write_index_entries().await?;
         self.sync_shortened_index().await?;
-        if self.record.is_dir_unsynced {
-            self.disk
-                .sync_dir(&self.shared.part_dir)
-                .await
-                .inspect_err(|cause| self.fence_if_unknown(cause))?;
+        if self.shared.config.kind.is_store() && self.is_shortened {
+            // Otherwise the new file could become durable before the removal of the segments.
+            let synced = self.disk.sync_dir(&self.shared.part_dir).await;
+            synced.inspect_err(|cause| self.fence_if_unknown(cause))?;
+            self.forget_removed_segments();
         }
-        self.forget_removed_segments();
         if self.record.is_uncertain || self.record.file.is_gone().await? {
             self.update_state_record(|_, _| {}).await?;
         }

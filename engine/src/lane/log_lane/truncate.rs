@@ -145,7 +145,8 @@ impl LogLane {
         let prepared =
             self.shared.log_state.change_quietly(|log_state| log_state.prepare_truncation(to.offset));
         prepared.map_err(|committed| LogError::Committed { given: to.offset, committed })?;
-        self.is_shortened = true;
+        let removes_segments = self.shared.log_state.with(|log_state| log_state.active().base >= to.offset);
+        self.is_shortened |= removes_segments || !self.shared.config.kind.is_store();
         self.state_file.announced.withdraw();
         if let Err(cause) = self.record_truncation(to).await {
             self.shared.log_state.change_quietly(|log_state| log_state.keep_end());
@@ -257,7 +258,6 @@ impl LogLane {
     async fn remove_from_store(&mut self, to: NewEnd, removed: Removed) -> Result<(), IoError> {
         let (disk, part_dir) = (&*self.disk, &self.shared.part_dir);
         remove_files(disk, part_dir, &removed).await?;
-        self.record.is_dir_unsynced |= !removed.segments.is_empty();
 
         let segment = self.shared.log_state.with(|log_state| log_state.active().clone());
         self.active = ActiveSegment::open(disk, part_dir, &segment, 0, 0, self.shared.config.kind).await?;
@@ -266,7 +266,6 @@ impl LogLane {
             self.active.file.sync_all().await?;
         }
         self.record.is_index_unsynced |= self.active.shorten_index(segment.index_len()).await?;
-        self.is_shortened = self.record.is_dir_unsynced;
         Ok(())
     }
 
@@ -274,7 +273,7 @@ impl LogLane {
     /// comes before it.
     pub(super) fn forget_removed_segments(&mut self) {
         if self.shared.config.kind.is_store() && self.is_shortened {
-            (self.is_shortened, self.record.is_dir_unsynced) = (false, false);
+            self.is_shortened = false;
             self.state_file.announced.withdraw();
         }
     }

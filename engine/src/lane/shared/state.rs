@@ -35,8 +35,7 @@ use crate::sync::{AtomicBool, Mutex, OnceLock};
 use crate::values::config::LogConfig;
 use crate::values::conflict::ReplayConflict;
 use crate::values::error::{Fenced, QueueClosed};
-use crate::values::ids::SnapshotId;
-use crate::values::ids::{Epoch, NodeId, Offset};
+use crate::values::ids::{Epoch, NodeId, Offset, SnapshotId};
 use crate::values::outcome::log_error::LogError;
 use bytes::Bytes;
 use kraftlog_io::{Disk, IoError, Rt};
@@ -211,8 +210,6 @@ pub(crate) struct RecordWriter {
     /// A crash can bring back entries of the active index that a truncation has removed. That is harmless until the
     /// next `kraftlog.state`, because open trusts only the entries before the resume point.
     pub(crate) is_index_unsynced: bool,
-    /// A crash can bring back segments that a truncation has removed.
-    pub(crate) is_dir_unsynced: bool,
     /// The snapshots that only failed records have named. They are deleted when another record is durable.
     pub(crate) abandoned_snapshots: Vec<SnapshotId>,
     /// `None` in a KRaft log.

@@ -109,16 +109,16 @@ fn a_power_cut_brings_back_no_removed_segment_and_loses_no_later_one() {
         sim.block_on(store.truncate_to(index)).unwrap();
 
         let mut terms = vec![1; index as usize];
-        for next in index..10 {
-            for seed in 0..8 {
-                let restarted = sim.restart_on(sim.disk().crash(seed));
+        for next in index..index + 4 {
+            let mut disks = if rests { disks_during(&sim, || sim.rest()) } else { Vec::new() };
+            disks.push(sim.disk().clone());
+
+            for (disk, seed) in disks.iter().flat_map(|disk| (0..8).map(move |seed| (disk, seed))) {
+                let restarted = sim.restart_on(disk.crash(seed));
                 let (store, report) = restarted.try_open(LogKind::RaftStore).unwrap();
                 let records = restarted.block_on(store.records());
                 assert_eq!(records, Vec::from_iter(terms.iter().map(u64::to_string)), "seed {seed}");
                 assert!(report.lost_end.is_none(), "{report}");
-            }
-            if rests {
-                sim.rest();
             }
             sim.block_on(append(&store, next, &[2])).unwrap();
             terms.push(2);
