@@ -92,7 +92,7 @@ impl<'a> Restart<'a> {
 
         let found = match program.replay() {
             Ok(found) => found,
-            Err(error) => return self.check_later_refusal(stores::NODE, &error),
+            Err(error) => return self.check_later_refusal(stores::NODE, &error, program.start()),
         };
 
         for (index, record) in self.demanded() {
@@ -195,7 +195,7 @@ impl<'a> Restart<'a> {
         if voters.error(node).is_none() && !has_obstacle {
             return Err(format!("node {node} stays behind without an obstacle: {}", voters.troubles()).into());
         }
-        self.check_later_refusal(node, &voters.troubles())
+        self.check_later_refusal(node, &voters.troubles(), Offset::ZERO)
     }
 
     fn check_refusal(&self, node: NodeId, error: &str) -> Result<Outcome, Broken> {
@@ -215,7 +215,8 @@ impl<'a> Restart<'a> {
         Ok(Outcome::Refused)
     }
 
-    fn check_later_refusal(&self, node: NodeId, error: &str) -> Result<Outcome, Broken> {
+    /// A store has purged the records below `start`. The kill may have come before their files were deleted.
+    fn check_later_refusal(&self, node: NodeId, error: &str, start: Offset) -> Result<Outcome, Broken> {
         if self.damaged != Some(node) {
             return Err(format!("the sound node {node} stops or stays behind: {error}").into());
         }
@@ -225,7 +226,8 @@ impl<'a> Restart<'a> {
             .each_ref()
             .map(|files| BTreeSet::from_iter(files.0.values().flat_map(|bytes| names_in(bytes))));
 
-        let mut names = self.demanded().map(|(_, record)| record.name());
+        let kept = self.demanded().filter(|(index, _)| self.history.ends[*index] > start);
+        let mut names = kept.map(|(_, record)| record.name());
         match names.find(|name| before.contains(name.as_bytes()) && !after.contains(name.as_bytes())) {
             Some(name) => Err(format!("node {node} removes {name}, and then refuses: {error}").into()),
             None => Ok(Outcome::RefusedLater),

@@ -98,6 +98,13 @@ impl<'a> Stored<'a> {
         number.ok_or_else(|| format!("nobody has saved the state {state:?}"))
     }
 
+    pub(super) fn start(&self) -> Offset {
+        offset(match &self.store {
+            Store::Wal(wal) => wal.offsets().start,
+            Store::Raft(store) => store.indexes().start,
+        })
+    }
+
     /// A Raft begins with index 1.
     fn next(&self) -> u64 {
         match &self.store {
