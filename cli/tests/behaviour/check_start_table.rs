@@ -1,6 +1,6 @@
 //! `kraftlog check-start` and a real Kafka get the same directories and configurations: those of `operators/tests/start/table`.
 
-use super::support::{Place, Ran};
+use super::support::{Place, Ran, as_user};
 use serde_json::Value;
 use std::process::Command;
 
@@ -30,8 +30,7 @@ fn report(place: &Place) -> Value {
 
 /// Like `check`, but permissions apply to root, too. `None` if that is not possible here.
 fn check_as_user(place: &Place, more: &[&str]) -> Option<Ran> {
-    let is_root = rustix::process::getuid().is_root();
-    let prefix = if is_root { "setpriv --bounding-set=-dac_override,-dac_read_search" } else { "env" };
+    let prefix = as_user();
     let applies =
         place.shell(&format!("touch probe && chmod 0 probe && {prefix} sh -c '! cat probe'")).code == 0;
     let mut command = Command::new("env");

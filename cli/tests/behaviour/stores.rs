@@ -1,6 +1,6 @@
 //! WALs and Raft stores: `dump`, `info`, `verify`, and `backup` read them, and the other commands refuse them.
 
-use crate::support::{ID, Place, binary};
+use crate::support::{ID, Place, as_user, binary};
 use crate::verify::{findings, unchanged_json};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_core::bare_log::{LogKind, MetadataDir, MetadataLog, OpenError};
@@ -414,8 +414,7 @@ fn info_shows_no_term_and_no_commit_index_for_a_wal() {
 #[test]
 fn info_does_not_call_a_wal_unformatted_that_it_may_not_read() {
     let place = written(LogKind::Wal);
-    let is_root = rustix::process::getuid().is_root();
-    let prefix = if is_root { "setpriv --bounding-set=-dac_override,-dac_read_search" } else { "env" };
+    let prefix = as_user();
 
     let line = format!("chmod 0 {PART}; {prefix} {} info d; chmod 700 {PART}", binary().display());
     let ran = place.shell(&line).expect(0, "Permission denied");

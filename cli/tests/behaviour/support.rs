@@ -71,6 +71,12 @@ pub(crate) fn kraftlog() -> Command {
     Command::new(env!("CARGO_BIN_EXE_kraftlog"))
 }
 
+/// The words before a command to which permissions must apply, also if root runs the tests.
+pub(crate) fn as_user() -> &'static str {
+    let is_root = rustix::process::geteuid().is_root();
+    if is_root { "setpriv --bounding-set=-dac_override,-dac_read_search" } else { "env" }
+}
+
 /// The binary in `KRAFTLOG_BIN`, or that of this build. For tests that can also judge another release.
 pub(crate) fn binary() -> PathBuf {
     let path = std::env::var_os("KRAFTLOG_BIN").unwrap_or(env!("CARGO_BIN_EXE_kraftlog").into());

@@ -2,7 +2,9 @@
 //!
 //! Common damage is in `damage_table`, where each row needs the verdict of a real Kafka. These are the inputs that the table lacks.
 
-use super::support::{DIR_A, DIR_B, ID, OTHER_ID, Place, STATIC, TWO_DIRS, case_bytes, control_batch};
+use super::support::{
+    DIR_A, DIR_B, ID, OTHER_ID, Place, STATIC, TWO_DIRS, as_user, case_bytes, control_batch,
+};
 use super::verify::{names, unchanged_json};
 use kraftlog_codecs::control::{ControlRecord, Endpoint, Voter, Voters};
 use kraftlog_core::bare_log::MetadataDir;
@@ -241,11 +243,7 @@ fn a_malformed_epoch_checkpoint_is_rebuilt_from_the_batches() {
 #[test]
 fn a_snapshot_that_cannot_be_read_is_an_io_error_and_no_verdict() {
     let path = part(SNAPSHOT);
-    let as_user = if rustix::process::geteuid().is_root() {
-        "setpriv --bounding-set=-dac_override,-dac_read_search"
-    } else {
-        ""
-    };
+    let as_user = as_user();
     for change in
         [format!("mkdir {path}"), format!("ln -s nowhere {path}"), format!("touch {path} && chmod 0 {path}")]
     {

@@ -154,14 +154,14 @@ impl LogFiles {
         let config = LogConfig::for_store(kind.fits[0]);
         let found = read_dir(disk, &self.part_dir, self.found.entries.clone(), &config).await?;
         let scanned = scan_result(disk, &self.part_dir, &config, &found).await?;
-        let (plan, (start_epoch, first_index)) = (&scanned.plan, scanned.store_start(&found));
+        let (plan, store_start) = (&scanned.plan, scanned.store_start(&found));
 
         let recorded = found.state.as_ref().map_or(Offset::ZERO, |state| state.committed);
         Ok(StoreState {
             kind: config.kind,
             start: plan.start,
-            start_epoch,
-            first_index,
+            start_epoch: store_start.epoch,
+            first_index: store_start.first_index,
             log_id: None,
             committed: recorded.max(plan.latest.map_or(plan.start, |id| id.end_offset)).max(plan.start),
             snapshot: plan.latest,

@@ -58,10 +58,9 @@ impl Ends {
 
 /// The log, as recovery found it or left it.
 pub(crate) struct Recovered {
-    pub(crate) is_store: bool,
     pub(crate) start: Offset,
-    /// In a store: the epoch of the record before the start. A KRaft log has it in the name of a snapshot.
-    pub(crate) start_epoch: Option<Epoch>,
+    /// `None` in a KRaft log.
+    pub(crate) store_start: Option<StoreStart>,
     pub(crate) end: Offset,
     /// The `committed` offset in the state file. It stays binding until the high watermark reaches it again.
     pub(crate) committed: Offset,
@@ -72,6 +71,15 @@ pub(crate) struct Recovered {
     pub(crate) control: ControlHistory,
     pub(crate) marks: Marks,
     pub(crate) snapshots: Catalog,
+}
+
+/// What a store knows about the records before its start. A KRaft log has a snapshot of them.
+#[derive(Clone, Copy)]
+pub(crate) struct StoreStart {
+    /// The epoch of the record before the start; 0 if there is none.
+    pub(crate) epoch: Epoch,
+    /// See [`State::first_index`].
+    pub(crate) first_index: Offset,
 }
 
 /// The identity of a segment. No other segment of an open log ever has it, also not one with the same base offset.
@@ -158,9 +166,8 @@ impl LogState {
     /// The high watermark starts at the end of the newest snapshot, or at the log start.
     pub(crate) fn new(found: Recovered, recent_bytes_max: usize, fence: Arc<Fence>) -> LogState {
         let Recovered {
-            is_store,
             start,
-            start_epoch,
+            store_start,
             end,
             committed,
             segments,
@@ -172,12 +179,13 @@ impl LogState {
         } = found;
         let snapshot_end = snapshots.latest().map_or(start, |id| id.end_offset);
         let at_start = snapshots.known().filter(|(id, _)| id.end_offset == start);
+        let start_epoch = store_start.map(|store| store.epoch);
         let epoch_before = start_epoch.or(at_start.map(|(id, _)| id.epoch).max()).unwrap_or(Epoch::ZERO);
         let mut log_state = LogState {
             start,
             end,
             epoch_before,
-            is_store,
+            is_store: store_start.is_some(),
             durable_end: end,
             has_unwritten_group: false,
             high_watermark: snapshot_end.clamp(start, end),
@@ -199,7 +207,7 @@ impl LogState {
             commit_goal: Offset::ZERO,
             current_snapshot: None,
             purged_end: None,
-            first_index: Offset::ZERO,
+            first_index: store_start.map_or(Offset::ZERO, |store| store.first_index),
             fence,
         };
         for segment in segments {

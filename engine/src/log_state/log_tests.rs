@@ -92,10 +92,9 @@ impl Plain {
 
 fn empty() -> (LogState, Plain) {
     let recovered = Recovered {
-        is_store: false,
         marks: Marks::default(),
         start: Offset(0),
-        start_epoch: None,
+        store_start: None,
         end: Offset(0),
         committed: Offset(0),
         segments: vec![Segment::new(Offset(0))],

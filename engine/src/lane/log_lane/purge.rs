@@ -60,15 +60,6 @@ impl LogLane {
         Ok(self.shared.log_state.view().start)
     }
 
-    /// Moves the start of a Raft store to the index of its first append, but only if the store is still new.
-    pub(crate) async fn begin_at(&mut self, first: Offset) -> Result<(), EngineError> {
-        if !self.shared.log_queue.with(|order, _| order.is_new()) {
-            return Ok(());
-        }
-        self.fence_if_segment_changed().await.map_err(|cause| self.step_failed::<EngineError>(cause))?;
-        self.reset(SnapshotId { end_offset: first, epoch: Epoch::ZERO }, None).await
-    }
-
     /// True if the log has the last entry of this snapshot.
     pub(super) fn has_entry(&self, id: SnapshotId) -> bool {
         self.shared.log_state.with(|log| log.epoch_at(id.end_offset - 1)) == Some(id.epoch)

@@ -12,13 +12,23 @@ use crate::log_state::log::LogState;
 use crate::log_state::removal::Removed;
 use crate::log_state::state::{SegmentLen, State};
 use crate::recover::decide::store_start::first_index;
+use crate::values::engine_error::EngineError;
 use crate::values::error::Fenced;
-use crate::values::ids::{Offset, SnapshotId};
+use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::kind::LogKind;
 use crate::values::outcome::store_error::StoreError;
 use kraftlog_io::IoError;
 
 impl LogLane {
+    /// Moves the start of a Raft store to the index of its first append, but only if the store is still new.
+    pub(crate) async fn begin_at(&mut self, first: Offset) -> Result<(), EngineError> {
+        if !self.shared.log_queue.with(|order, _| order.is_new()) {
+            return Ok(());
+        }
+        self.fence_if_segment_changed().await.map_err(|cause| self.step_failed::<EngineError>(cause))?;
+        self.reset(SnapshotId { end_offset: first, epoch: Epoch::ZERO }, None).await
+    }
+
     /// Discards the log, which continues after `id`. Appends that wait fail, because they continue the old log.
     /// If the reset fails, they are written as usual.
     pub(super) async fn reset<E>(&mut self, id: SnapshotId, snapshot: Option<&Prepared>) -> Result<(), E>

@@ -112,7 +112,7 @@ impl LogLane {
         // The state describes the index files too.
         self.write_index_entries().await?;
         self.sync_shortened_index().await?;
-        if self.shared.config.kind.is_store() && self.is_shortened {
+        if self.has_unsynced_removals() {
             // Otherwise the new file could become durable before the removal of the segments.
             let synced = self.disk.sync_dir(&self.shared.part_dir).await;
             synced.inspect_err(|cause| self.fence_if_unknown(cause))?;

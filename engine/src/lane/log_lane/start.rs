@@ -90,8 +90,7 @@ async fn start(
     config.node_id = own_id.known();
     let recovered = Recovered {
         start: scan_result.plan.start,
-        start_epoch: config.kind.is_store().then(|| scan_result.store_start(&found).0),
-        is_store: config.kind.is_store(),
+        store_start: config.kind.is_store().then(|| scan_result.store_start(&found)),
         end: scan_result.gathered.end,
         committed: found.state.as_ref().map_or(Offset::ZERO, |state| state.committed),
         segments: applied.segments,
@@ -161,7 +160,6 @@ impl LogLane {
         let recorded = found.store_state().and_then(|state| state.snapshot).filter(|_| !is_salvage);
         self.shared.log_state.change(|log| {
             log.current_snapshot = scan_result.plan.latest.or(recorded);
-            log.first_index = scan_result.store_start(found).1;
             log.purged_end = found.purged_end().filter(|end| log.place_before(end.offset).is_some());
             // Only Kafka's log forgets the high watermark.
             log.raise_high_watermark(log.committed());

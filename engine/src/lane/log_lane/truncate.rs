@@ -156,12 +156,12 @@ impl LogLane {
         self.shared.report_voters(VoterSource::Truncation);
         self.shared.close_removed_files();
         drop(spare);
-        let removed = if self.shared.config.kind.is_store() {
+        let result = if self.shared.config.kind.is_store() {
             self.remove_from_store(to, Removed::of_segments(removed)).await
         } else {
             self.remove_after(to, &removed).await
         };
-        match removed {
+        match result {
             Ok(()) => {
                 tracing::info!(target: target!(), node = self.shared.node(), end = %to.offset, was = %end, "log truncated");
                 Ok(to.offset)
@@ -269,10 +269,15 @@ impl LogLane {
         Ok(())
     }
 
+    /// True if a crash can bring back segments that a truncation has removed from a store.
+    pub(super) fn has_unsynced_removals(&self) -> bool {
+        self.shared.config.kind.is_store() && self.is_shortened
+    }
+
     /// To be called after a sync of the directory. The next record no longer discards later segments, and no append
     /// comes before it.
     pub(super) fn forget_removed_segments(&mut self) {
-        if self.shared.config.kind.is_store() && self.is_shortened {
+        if self.has_unsynced_removals() {
             self.is_shortened = false;
             self.state_file.announced.withdraw();
         }

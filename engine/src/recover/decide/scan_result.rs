@@ -2,6 +2,7 @@
 
 use crate::files::snapshot::inspect::{inspect_all, verify_all, verify_by_id};
 use crate::log_state::catalog::checkpoint_path;
+use crate::log_state::log::StoreStart;
 use crate::log_state::state::State;
 use crate::recover::decide::log_scan::{ExplainedGaps, LogScan, TruncateAt};
 use crate::recover::decide::lost_end::Sign;
@@ -14,7 +15,7 @@ use crate::recover::read::purged_prefix::after_purged_prefix;
 use crate::recover::read::scan::{Gathered, NewerRecord};
 use crate::recover::read::scan_start::{ScanStart, resume};
 use crate::values::config::{LogConfig, Role};
-use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::ids::{Offset, SnapshotId};
 use crate::values::outcome::open_error::{Evidence, OpenError};
 use crate::values::outcome::open_report::Scanned;
 use crate::values::snapshot::head::Inspected;
@@ -46,13 +47,12 @@ impl ScanResult {
         self.gathered.extent(self.segments.first().map(|first| first.base))
     }
 
-    /// In a store: the epoch of the record before its start, and its first index. For a store of an earlier
-    /// release, the files show them.
-    pub(crate) fn store_start(&self, found: &FoundDir) -> (Epoch, Offset) {
+    /// Only for a store. If an earlier release wrote it, the files show these values.
+    pub(crate) fn store_start(&self, found: &FoundDir) -> StoreStart {
         let (start, state) = (self.plan.start, found.store_state());
         let epoch = epoch_before(start, state, &self.inspected, &self.gathered.epochs);
         let inferred = first_index(SnapshotId { end_offset: start, epoch }, found.first_base() < start);
-        (epoch, state.map_or(inferred, |state| state.first_index))
+        StoreStart { epoch, first_index: state.map_or(inferred, |state| state.first_index) }
     }
 
     /// True if more than zeros is removed from the end of the log.
